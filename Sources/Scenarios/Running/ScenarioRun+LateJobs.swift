@@ -20,23 +20,31 @@ extension ScenarioRun {
         var variant = scenario
         variant.lateJobs = jobsToStartLater
         let late = try perform(variant)
-        guard !late.passesBesidesPages || late.alertsLackSetup(comparedWith: self) else { return explaining(late) }
+        let isLateRunSound = late.passesBesidesPages && !late.alertsLackSetup(comparedWith: self)
+        guard !isLateRunSound || failsBesidesPages else { return explaining(late) }
         guard !actsOnHistory else { return late.failsBeforeSteps ? withHeadStart(late, plain: nil) : explaining(late) }
 
         // Without the healthy period, the programs start in their usual order, and meet the steps at the usual time.
         variant = scenario
         variant.skipsHealthyPeriod = true
         let plain = try perform(variant)
-        guard plain.failsBesidesPages else { return withHeadStart(late, plain: plain) }
+        guard plain.failsBesidesPages else {
+            return isLateRunSound ? explaining(late) : withHeadStart(late, plain: plain)
+        }
         return plain.firstFailure == late.firstFailure ? late : withdrawingPages(of: plain)
     }
 
     /// Returns the late run, with the doubts about the results that differ from this run's.
     private func explaining(_ late: ScenarioRun) -> ScenarioRun {
-        guard !late.passed else { return late }
+        guard !late.passed || verdict.isFailure else { return late }
 
         var late = late
         late.warnings.append(limit("\(jobs) only started after the healthy period, to meet the steps. \(Self.advice)"))
+        // A rule that compares with earlier values can't fire if the job has not provided them.
+        for check in pageChecks where check.expectation.acceptsZero && checks[check.index].verdict.isFailure {
+            let text = "it fails with an earlier start of \(jobs): \(checks[check.index].verdict.reason)"
+            late.checks[check.index].apply([Gap(.pass, LimitEncounter(.healthyPeriod, text))])
+        }
         for (position, check) in late.pageChecks.enumerated() where checks[check.index].verdict.isPass {
             let cause = "only with a late start of \(jobs)"
             if check.expectation.acceptsZero {
@@ -56,6 +64,7 @@ extension ScenarioRun {
             run.doubt("the programs", because: limit(text))
             return run
         }
+        guard passesBesidesPages else { return withdrawingPages(of: plain) }
 
         run.warnings.append(limit(text))
         for check in plain.pageChecks where check.expectation.acceptsZero {

@@ -145,6 +145,24 @@ extension AlertConditionTests {
             expect { never = "calls of pager > 0" }
             """#, 3
         ),
+        // Its late start hides a bug of another program.
+        (
+            "curl -sXPUT \(web); sleep 40",
+            #"""
+            program "api" {
+              command = "sleep 1; curl -sf \#(web) || sleep 9999; while sleep 30; do curl -sf \#(web) || exit; done"
+            }
+            step { at = "10s"  crash = "agent:api-1"  for = "40s" }
+            """#, 2
+        ),
+        // It can't start late, and with its head start, it has finished before the step.
+        (
+            "curl -sXPUT \(web); sleep 80",
+            #"""
+            program "api" { command = "sleep 1; curl -sf \#(web) && sleep 999" }
+            step { at = "5s"  pause = "job"  for = "1s" }
+            """#, 3
+        ),
         // Only its late start causes a page, which arrives during the scenario.
         (
             "curl -sXPUT \(web); sleep 40",
@@ -258,6 +276,23 @@ extension AlertConditionTests {
         let outcome = try await run(text, rules: "{alert: A, expr: 'sum(rate(consul_kvs_apply_count[1m])) == 0'}")
         expectEqual(outcome.status, 3, "\(outcome)")
         expect(outcome.output, contains: "only with a late start of the job job")
+    }
+
+    @Test(.enabled(if: TestSystem.permitsTracing))
+    func silence_isInconclusive_ifTheLateStartOfAJobRemovesTheBaseline() async throws {
+        let text = """
+            convergence_timeout = "12m"
+            program "job" { command = "for i in $(seq 45); do curl -sXPUT \(Self.web); sleep 10; done"  job = true }
+            step { at = "10s"  crash = "agent:job-1"  for = "70s" }
+
+            """
+        let rate = "sum(rate(consul_kvs_apply_count[1m]"
+        let outcome = try await run(
+            text + Self.silence,
+            rules: "{alert: A, expr: '\(rate))) < \(rate) offset 3m)) / 2'}"
+        )
+        expectEqual(outcome.status, 3, "\(outcome)")
+        expect(outcome.output, contains: "it fails with an earlier start of the job job")
     }
 
     @Test(.enabled(if: TestSystem.permitsTracing))
