@@ -299,8 +299,8 @@ extension Limit {
             + "minutes.",
         .noticed(
             "A total or your own `command` is inconclusive if that time changes its result. If a job was at work then, "
-                + "the run is repeated, and starts that job later. It is inconclusive if it can't tell a bug from "
-                + "missing setup. Where it can't be repeated, it names the job"
+                + "the run is repeated, and starts that job later. If it can't tell a bug from missing setup, it is "
+                + "inconclusive or warns. Where it can't be repeated, it names the job"
         )
     )
     package static let realProcessIDs = Limit(

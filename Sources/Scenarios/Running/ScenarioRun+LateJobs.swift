@@ -5,7 +5,7 @@ import FakeConsul
 /// A job that works while the alerts get their data can miss the steps, so another run starts it after that time.
 ///
 /// If that run doesn't pass, either the steps have found a bug, or something needs the job's setup. Where no run can
-/// tell the two apart, the result is inconclusive.
+/// tell the two apart, the result is inconclusive, or has a warning.
 extension ScenarioRun {
     private static let advice = "If a job sets something up, name it in the after of another program"
 
@@ -41,10 +41,7 @@ extension ScenarioRun {
         var late = late
         late.warnings.append(limit("\(jobs) only started after the healthy period, to meet the steps. \(Self.advice)"))
         // A rule that compares with earlier values can't fire if the job has not provided them.
-        for check in pageChecks where check.expectation.acceptsZero && checks[check.index].verdict.isFailure {
-            let text = "it fails with an earlier start of \(jobs): \(checks[check.index].verdict.reason)"
-            late.checks[check.index].apply([Gap(.pass, LimitEncounter(.healthyPeriod, text))])
-        }
+        late.withdrawSilence(violatedIn: self, "with an earlier start of \(jobs)")
         for (position, check) in late.pageChecks.enumerated() where checks[check.index].verdict.isPass {
             let cause = "only with a late start of \(jobs)"
             if check.expectation.acceptsZero {
@@ -67,12 +64,19 @@ extension ScenarioRun {
         guard passesBesidesPages else { return withdrawingPages(of: plain) }
 
         run.warnings.append(limit(text))
-        for check in plain.pageChecks where check.expectation.acceptsZero {
-            let verdict = plain.checks[check.index].verdict
-            let encounter = LimitEncounter(.healthyPeriod, "it fails without the healthy period: \(verdict.reason)")
-            run.checks[check.index].apply(verdict.isFailure ? [Gap(.pass, encounter)] : [])
-        }
+        run.withdrawSilence(violatedIn: plain, "without the healthy period")
         return run
+    }
+
+    /// Withdraws each pass of an expected silence that another run, which the phrase describes, has violated.
+    private mutating func withdrawSilence(violatedIn other: ScenarioRun, _ phrase: String) {
+        for check in other.pageChecks where check.expectation.acceptsZero {
+            let verdict = other.checks[check.index].verdict
+            guard verdict.isFailure else { continue }
+
+            let encounter = LimitEncounter(.healthyPeriod, "it fails \(phrase): \(verdict.reason)")
+            checks[check.index].apply([Gap(.pass, encounter)])
+        }
     }
 
     private func withdrawingPages(of plain: ScenarioRun) -> ScenarioRun {
