@@ -48,12 +48,12 @@ final class TestClient {
     }
 
     /// Sends a request from a thread of its own, and returns the status. Cancelling the task closes the connection.
-    static func status(of line: String, at address: String) async throws -> Int? {
+    static func status(of line: String, at address: String, userAgent: String? = nil) async throws -> Int? {
         nonisolated(unsafe) let client = try TestClient(port: port(of: address))
         let response = await withTaskCancellationHandler {
             await withCheckedContinuation { continuation in
                 Threads.start {
-                    try? client.sendRequest(line)
+                    try? client.sendRequest(line, userAgent: userAgent)
                     continuation.resume(returning: client.readToEnd())
                 }
             }
@@ -68,8 +68,9 @@ final class TestClient {
     /// Sends an HTTP request that asks the server to close the connection after its response.
     ///
     /// - Parameter line: the method and the target, such as `GET /v1/kv/a`.
-    func sendRequest(_ line: String, _ body: String = "") throws {
-        let head = "\(line) HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n"
+    func sendRequest(_ line: String, _ body: String = "", userAgent: String? = nil) throws {
+        let name = userAgent.map { "User-Agent: \($0)\r\n" } ?? ""
+        let head = "\(line) HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n" + name
         try send(head + "Content-Length: \(body.utf8.count)\r\n\r\n" + body)
     }
 

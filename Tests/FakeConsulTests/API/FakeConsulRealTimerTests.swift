@@ -177,6 +177,27 @@ struct FakeConsulRealTimerTests {
         }
     }
 
+    @Test(arguments: [true, false])
+    func limit_isNoSilentPass_ifOnlyTheUserAgentTellsTheClientsApart(isRealOneFirst: Bool) async throws {
+        try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
+            let sendOnce = { _ = try await TestClient.status(of: Self.poll, at: consul.address, userAgent: "other") }
+            try await isRealOneFirst ? sendOnce() : ()
+            let poller = Task { [clock = consul.clock] in
+                while true {
+                    try await clock.sleep(for: .seconds(10))
+                    _ = try await TestClient.status(of: Self.poll, at: consul.address)
+                }
+            }
+            defer { poller.cancel() }
+            try await consul.advance(by: .zero)
+            try await isRealOneFirst ? () : sendOnce()
+
+            try await consul.advance(by: .seconds(300))
+            let result = await consul.check(.all, .atMost(50))
+            expect(!result.isPass || result.warning != nil, "\(result)")
+        }
+    }
+
     @Test(arguments: [1, 3], [1, 2])
     func limit_passesWithoutAWarning_forSeveralClientsWithTheClock(count: Int, requestsPerRound: Int) async throws {
         try await withFakeConsul(.init(servers: 3, seed: 1, clock: .manual)) { consul in

@@ -5,7 +5,7 @@
 /// A client that waits for a real timer looks like a finished client. If the clock then skips time, the journal may
 /// lack requests that the client would have sent in that time.
 ///
-/// A request doesn't show which client has sent it, so all requests with the same method and path count as one
+/// A request shows little about its client, so all requests with the same method, path and user agent count as one
 /// *series*. A series pauses when its last request has a response, unless `isExplained` finds a reason for that.
 final class ClientPauses {
     /// The result of a client's request.
@@ -120,6 +120,7 @@ final class ClientPauses {
             self.request = request
         }
 
+        var name: String { request.method.name + " " + request.path }
         var isOfLifecycle: Bool { ClientPauses.lifecyclePaths.contains { request.path.hasPrefix($0) } }
 
         func countOpen(_ request: JournalRecord, _ change: Int) {
@@ -364,7 +365,7 @@ final class ClientPauses {
     }
 
     private func series(of request: JournalRecord, mayAdd: Bool) -> Series? {
-        let key = request.method.name + " " + request.path
+        let key = "\(request.method.name) \(request.path) \(request.userAgent)"
         if let known = series[key] {
             return known
         }
@@ -410,7 +411,7 @@ final class ClientPauses {
                 areClientsRemote
                 ? "but the timers of its client run in real time"
                 : "while its client neither slept on consul.clock nor waited for a response"
-            return "the clock skipped \(time) after \(series.key), \(circumstance). " + advice
+            return "the clock skipped \(time) after \(series.name), \(circumstance). " + advice
         }
 
         guard case .none(let rate) = clockUse, series.request.requestIndex == 0 || series.openCount == 0 else {
@@ -421,14 +422,14 @@ final class ClientPauses {
             let factor = rate.rounded() == rate ? "\(Int(rate))" : "\(rate)"
             let rest =
                 areClientsRemote ? "has real timers. Use" : "doesn't use consul.clock. Pass it that clock, or use"
-            return "the clock has run \(factor) times as fast as real time, but the client of \(series.key) \(rest) "
+            return "the clock has run \(factor) times as fast as real time, but the client of \(series.name) \(rest) "
                 + "a rate of 1"
         }
 
         guard series.openCount > 0, let wait = series.wait, skippedTime - wait.skippedBefore > Self.minTimeout,
             let time = skippedRange(in: wait).flatMap({ Self.length(of: $0, since: since, until: until) })
         else { return nil }
-        return "the clock skipped \(time) while \(series.key) had no response, and a timeout in real time doesn't "
+        return "the clock skipped \(time) while \(series.name) had no response, and a timeout in real time doesn't "
             + "expire meanwhile. " + advice
     }
 
@@ -459,7 +460,7 @@ final class ClientPauses {
                 response.followingSleep.map { $0 <= lastWokenSleep || response.isSleepInDoubt }
                 ?? (response.wasClockKept && !wasClockUsed(after: pause))
             let reason =
-                "\(series.key) was not repeated while the clock skipped \(time). If its client waits for a real "
+                "\(series.name) was not repeated while the clock skipped \(time). If its client waits for a real "
                 + "timer, it has missed this time"
             let mayBeAnothers = response.followingSleep.map { $0 <= lastWokenSleep || sleepsOfOthers.contains($0) }
             // The code that keeps the clock without sleeping on it may be a watch.
@@ -492,7 +493,7 @@ final class ClientPauses {
             let time = first.pause.flatMap(skippedRange).flatMap({ Self.length(of: $0, since: since, until: until) })
         else { return nil }
 
-        return "\(series.key) was sent \(first.count) times without a wake-up, which may be too often for the clients "
+        return "\(series.name) was sent \(first.count) times without a wake-up, which may be too often for the clients "
             + "on consul.clock. If another client waits for a real timer, it has missed \(time)"
     }
 
