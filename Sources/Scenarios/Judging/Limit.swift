@@ -299,8 +299,8 @@ extension Limit {
             + "minutes.",
         .noticed(
             "A total or your own `command` is inconclusive if that time changes its result. If a job was at work then, "
-                + "the run is repeated, and starts that job later. If it can't tell a bug from missing setup, it is "
-                + "inconclusive or warns. Where it can't be repeated, it names the job"
+                + "the run is repeated, and starts that job later. A result is inconclusive if it depends on when the "
+                + "job starts. Beside a command after `--`, such a job is an error"
         )
     )
     package static let realProcessIDs = Limit(

@@ -55,13 +55,12 @@ extension ProgramSet {
         let ofOutput = silent.prefix(1).map {
             "\($0) printed no line at all; if it buffers its output, let it flush that"
         }
-        let ofJobs = presenceCheck == nil ? jobsWithHeadStart.prefix(1).map(\.reason) : []
         guard haveUsedConsul else {
             // A program whose agent registers it needs no requests.
             let needsRequests = command == nil && run.hasBegun && run.scenario.programs.allSatisfy(\.services.isEmpty)
-            return ofOutput + ofJobs + (needsRequests ? [Self.noRequest] : [])
+            return ofOutput + (needsRequests ? [Self.noRequest] : [])
         }
-        return ofOutput + ofJobs + ruleWarnings
+        return ofOutput + ruleWarnings
     }
 
     private var ruleWarnings: [String] {
@@ -94,11 +93,6 @@ extension ProgramSet {
     var presenceCheck: ScenarioRun.Check? {
         guard let firstStep = run.timeline.steps.first?.at, !replicas.isEmpty, command == nil else { return nil }
 
-        for (index, reason) in jobsWithHeadStart where isMeasured(index) {
-            guard let exit = replicas[index].lastExit, exit.at < run.startedAt + firstStep else { continue }
-            return .init(name: "the programs", verdict: .inconclusive(reason))
-        }
-
         let haveFinished = replicas.indices.allSatisfy { index in
             hasFinished(index) && states[index].allSatisfy { $0.since < run.startedAt + firstStep }
         }
@@ -106,46 +100,17 @@ extension ProgramSet {
         return .init(name: "the programs", verdict: .inconclusive("all of them had finished before the first step"))
     }
 
-    /// The jobs that could still have been running at a step, if they had not also run while alerts got their data.
-    private var jobsWithHeadStart: [(index: Int, reason: String)] {
-        guard let time = run.headStart else { return [] }
-
-        let length = time.upperBound - time.lowerBound
-        return replicas.indices.filter(hasFinished).compactMap { index in
-            guard !run.scenario.lateJobs.contains(programs[index].name), let exit = replicas[index].lastExit?.at,
-                exit > time.lowerBound,
-                run.timeline.steps.contains(where: { (exit..<exit + length).contains(run.startedAt + $0.at) })
-            else { return nil }
-
-            let text =
-                "the job \(replicas[index].name) may have missed a step, because the programs ran for "
-                + "\(length.roughText) before the scenario, to give the alerts their data; if the step is meant for "
-                + "that job, let the job wait for a key that an earlier step puts"
-            return (index, LimitEncounter(.healthyPeriod, text).text)
-        }
-    }
-
-    /// The names of the jobs that were at work while the alerts got their data, if another run can start them later.
+    /// The names of the jobs that were at work while the alerts got their data.
     var jobsToStartLater: [String] {
-        guard run.hasBegun, let time = run.headStart, !time.isEmpty, command == nil, !run.scenario.isMonitor else {
-            return []
-        }
-
-        return zip(programs, states).filter { program, states in
-            program.isJob && !isAwaited(program) && states.last { $0.since <= time.lowerBound }?.phase != .gone
-        }.map(\.0.name).unique
+        guard run.hasBegun, let time = run.headStart, !time.isEmpty else { return [] }
+        return jobs(atWorkAt: time.lowerBound)
     }
 
-    /// Returns true if an expectation is about a replica's own requests, or about one of its probes.
-    private func isMeasured(_ index: Int) -> Bool {
-        let scenario = run.scenario
-        return run.resolved.expectations.contains { expected in
-            switch expected?.condition.origin {
-            case .replicas(let replicas)?: replicas.contains(index)
-            case .probe(let probe)?: scenario.replicas(named: scenario.probes[probe].target)?.contains(index) == true
-            case .cluster?, .load?, nil: false
-            }
-        }
+    /// Returns the names of the file's jobs that had not finished at a time.
+    func jobs(atWorkAt time: Instant) -> [String] {
+        zip(programs, states).filter { program, states in
+            program.isJob && program.arguments == nil && states.last { $0.since <= time }?.phase != .gone
+        }.map(\.0.name).unique
     }
 
     private static let noRequest = "no program sent a request to this cluster; its agent is at CONSUL_HTTP_ADDR"

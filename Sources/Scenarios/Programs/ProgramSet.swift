@@ -231,7 +231,18 @@ final class ProgramSet {
             replica.onLine = synchronized { [unowned self] in record(line: $0, of: index) }
             replica.onExit = synchronized { [unowned self] in exited(index, wasTerminated: $0) }
         }
-        startPrograms(except: scenario.lateJobs, then: resume)
+        startPrograms(except: latePrograms, then: resume)
+    }
+
+    /// The names of the scenario's `lateJobs`, and of the programs that wait for them.
+    private var latePrograms: [String] {
+        var names = scenario.lateJobs
+        while let next = programs.first(where: {
+            !names.contains($0.name) && $0.dependencies.contains(where: names.contains)
+        }) {
+            names.append(next.name)
+        }
+        return names
     }
 
     /// Starts the programs that have not started yet, and continues when they are ready.
@@ -300,7 +311,7 @@ final class ProgramSet {
         return "\(replicas[late].name) \(replicas[late].lastExit?.summary ?? "is not running")"
     }
 
-    func isAwaited(_ program: Program) -> Bool {
+    private func isAwaited(_ program: Program) -> Bool {
         scenario.programs.contains { $0.dependencies.contains(program.name) }
     }
 

@@ -16,7 +16,7 @@ struct PageCheck: Sendable {
     /// The gaps that would concern the failure if a page were missing.
     let gapsOfMissingPage: [Gap]
     /// A limit that can cause a page, such as a server that the programs have needed, but that the simulation lacks.
-    var otherCause: String?
+    let otherCause: String?
     /// After the control run of an expected page, only those that its step has caused.
     var pages: [Page]
 
@@ -243,7 +243,8 @@ final class ControlRuns: Sendable {
         _ perform: Perform
     ) throws(FakeConsulError) -> (pages: [Page], problem: String?) {
         let scenario = run.control(without: steps, for: length, counting: check.condition)
-        let key = "\(run.faults.schedule.assignment) \(scenario.source.flags) \(scenario.lateJobs) \(scenario.text)"
+        let variant = "\(scenario.source.flags) \(scenario.lateJobs) \(scenario.skipsHealthyPeriod)"
+        let key = "\(run.faults.schedule.assignment) \(variant) \(scenario.text)"
         var known = outcomes { $0[key] }
         if known == nil {
             let control = Result { () throws(FakeConsulError) in try perform(scenario) }

@@ -224,16 +224,23 @@ package final class RunningScenario {
     /// The time for which the programs run before the scenario's start, once they are ready.
     private var leadTime: Duration { timing.warmUpTime + (programs?.phaseShift ?? .zero) }
 
-    private var skipsHealthyPeriod: Bool { scenario.skipsHealthyPeriod || timeline.hasActiveFaults }
+    private var allowsHealthyPeriod: Bool { !scenario.skipsHealthyPeriod && !timeline.hasActiveFaults }
 
     /// Starts the simulated Prometheus, if there is one, and then the command or the scenario's clock.
     private func startAlerts() {
         guard let rules = scenario.alertRules else { return fillRangesOfRealPrometheus() }
 
+        if allowsHealthyPeriod, programs?.command != nil, let job = programs?.jobs(atWorkAt: testbed.now).first {
+            let text =
+                "the job \(job) could miss the steps while the alerts get their data, and a run with a command can't be "
+                + "repeated with a later start. Start the job from your command, or in a given block"
+            return abort(because: LimitEncounter(.healthyPeriod, text).text)
+        }
+
         do {
             alerts = AlertMonitor(try rules.makeEvaluator(for: scenario, on: testbed), in: self)
             alerts?.evaluator.start(
-                hasFaults: { [weak self] in self?.skipsHealthyPeriod ?? true },
+                allowsHealthyPeriod: { [weak self] in self?.allowsHealthyPeriod ?? false },
                 then: beginHealthyPeriod()
             )
         } catch {
@@ -249,7 +256,7 @@ package final class RunningScenario {
 
         inspector.readRuleTimes(of: server) { [self] times in
             realRuleTimes = times
-            after(skipsHealthyPeriod ? .zero : times.history, beginHealthyPeriod())
+            after(allowsHealthyPeriod ? times.history : .zero, beginHealthyPeriod())
         }
     }
 

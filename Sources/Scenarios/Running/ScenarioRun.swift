@@ -54,7 +54,7 @@ public struct ScenarioRun: Sendable {
     var warnings: [String]
 
     /// The reason why the run was aborted or did not converge; nil otherwise.
-    let problem: Ending?
+    var problem: Ending?
     /// All failures with their times, in order.
     var violations: [Violation] {
         let texts = zip(scenario.expectations, checks).compactMap { expectation, check in
@@ -65,13 +65,13 @@ public struct ScenarioRun: Sendable {
         return (texts + findings).sorted { $0.at < $1.at }
     }
     /// Violated invariants, and steps that did not run.
-    let findings: [Violation]
+    var findings: [Violation]
     /// The times whose chains of events the report shows: those of the first failures. Without a failure, it is
     /// the time of the first withdrawn failure, or else the run's end.
     var explainedTimes: [Duration] {
         violations.isEmpty ? [doubtedAt] : Array(violations.map(\.at).unique.prefix(Self.maxChains))
     }
-    private let doubtedAt: Duration
+    var doubtedAt: Duration
     /// True if a step never ran, or a load never started.
     let isIncomplete: Bool
     /// After a search that has passed, each is from the run in which it came closest to failing.
@@ -124,9 +124,10 @@ public struct ScenarioRun: Sendable {
         warnings = (running.warnings + running.coverageWarnings).unique
         pageChecks = running.pageChecks
         jobsToStartLater = running.programs?.jobsToStartLater ?? []
-        let waitsForPages = running.resolved.startConditions.contains(where: \.measure.isAboutPages)
         // Any program can listen to a real Prometheus.
-        actsOnHistory = running.healthyPeriod != nil && (waitsForPages || running.alerts == nil)
+        let hasPrometheus = running.alerts == nil || running.realAlerts != nil
+        let waitsForAlerts = running.resolved.startConditions.contains(where: scenario.needsRules)
+        actsOnHistory = running.healthyPeriod != nil && (waitsForAlerts || hasPrometheus)
         alerts = running.alertSummary
         isIncomplete = running.isIncomplete
         checks = running.judgements

@@ -131,6 +131,12 @@ extension AlertConditionTests {
         // The time in which it starts doesn't belong to the healthy period.
         ("echo begin; sleep 40", #"probe "p" { of = "job"  output = "begin" } expect { that = "lines of p = 1" }"#, 0),
         ("sleep 40; curl -sf localhost:8500", #"program "next" { command = "sleep 999"  after = ["job"] }"#, 0),
+        // Only a job that meets the step can meet the expectation.
+        (
+            "sleep 40; curl -s localhost:8500 || echo gave up",
+            #"probe "p" { of = "job"  output = "gave up" } expect { at = "10s"  that = "lines of p = 1"  within = "1m" }"#,
+            0
+        ),
         // It is broken, and can't start late, because another program needs its first write.
         (
             "curl -sXPUT \(web); sleep 40; curl -sf \(web)",
@@ -143,7 +149,7 @@ extension AlertConditionTests {
             program "api" { command = "sleep 1; curl -sf \#(web) && sleep 999" }
             receiver "pager" {}
             expect { never = "calls of pager > 0" }
-            """#, 3
+            """#, 2
         ),
         // Its late start hides a bug of another program.
         (
@@ -161,7 +167,7 @@ extension AlertConditionTests {
             #"""
             program "api" { command = "sleep 1; curl -sf \#(web) && sleep 999" }
             step { at = "5s"  pause = "job"  for = "1s" }
-            """#, 3
+            """#, 1
         ),
         // Only its late start causes a page, which arrives during the scenario.
         (
@@ -191,7 +197,31 @@ extension AlertConditionTests {
             """
         let outcome = try await run(text + Self.silence)
         expectEqual(outcome.status, status, "\(outcome)")
-        expect(status == 3 || !outcome.output.contains("may have missed a step"), "\(outcome)")
+        expectEqual("\(outcome)".contains("only started after"), [1, 3].contains(status), "\(outcome)")
+    }
+
+    @Test(.enabled(if: TestSystem.permitsTracing))
+    func job_missesNoStep_ifAnotherProgramOnlyWaitsForItsFirstWrite() async throws {
+        let text = """
+            program "job" {
+              command = "curl -sXPUT -d on \(Self.web); sleep 40; curl -sf \(Self.web) || exit; sleep 150"
+              job = true
+              ready = "value of web = on"
+            }
+            program "api" { command = "curl -sf \(Self.web) && sleep 999"  after = ["job"] }
+            step { at = "10s"  crash = "agent:job-1"  for = "40s" }
+
+            """
+        let outcome = try await run(text + Self.silence)
+        expectEqual(outcome.status, 2, "\(outcome)")
+        expect(outcome.output, contains: "unexpected exit of job")
+    }
+
+    @Test func job_isRejected_besideACommand() async throws {
+        let text = #"program "job" { command = "sleep 9999"  job = true } step { put = "a" } "#
+        let outcome = try await run(text + Self.silence, flags: ["--", "true"])
+        expectEqual(outcome.status, 1, "\(outcome)")
+        expect("\(outcome)", contains: "the job job could miss the steps")
     }
 
     /// A rule, and the rest of the file. One of them needs the service or the key that a slow job creates.
@@ -218,43 +248,60 @@ extension AlertConditionTests {
     ]
 
     @Test(.enabled(if: TestSystem.permitsTracing), arguments: slowSetups)
-    func job_startsBeforeTheHealthyPeriod_ifItsSetupIsNeeded(rule: String, rest: String) async throws {
-        let text = """
-            prometheus { rules = ["a.yml"]  exporter = true }
-            program "setup" {
-              command = <<EOF
+    func setupJob_decidesNoResult_untilTheFileSaysWhatItIs(rule: String, rest: String) async throws {
+        let command = """
+            <<EOF
             curl -sXPUT \(Self.web); sleep 20; curl -sXPUT localhost:8500/v1/agent/service/register -d '{"Name":"web"}'
             EOF
-              job = true
-            }
-            \(Self.app)
-            step { at = "5s"  put = "a"  value = "1" }
-            \(rest)
 
             """
-        write(text + Self.silence, rule)
-        let outcome = try await BuiltCommand.run(["scenario", "run", folder.path + "/a.hcl", "-seed", "1"])
-        expectEqual(outcome.status, 0, "\(outcome)")
-        expect(outcome.output, contains: "the job setup had a head start")
+        func run(_ setup: String) async throws -> BuiltCommand.Outcome {
+            let text = """
+                prometheus { rules = ["a.yml"]  exporter = true }
+                \(setup)
+                step { at = "5s"  put = "a"  value = "1" }
+                \(rest)
+
+                """
+            write(text + Self.silence, rule)
+            return try await BuiltCommand.run(["scenario", "run", folder.path + "/a.hcl", "-seed", "1"])
+        }
+
+        let job = #"program "setup" { job = true  command = \#(command) }"#
+        let unclear = try await run(job + Self.app)
+        expect([1, 3].contains(unclear.status), "\(unclear)")
+        expect("\(unclear)", contains: "run it in a given block")
+
+        let given = try await run("given { run = \(command) }" + Self.app)
+        expectEqual(given.status, 0, "\(given)")
     }
 
     /// Without its history, the average falls at once. With it, the outage lasts for more than a minute.
     @Test(
         .enabled(if: TestSystem.permitsTracing),
         arguments: [
-            ("sleep 80; curl -sf -XPUT \(web)", "", 2),
+            ("sleep 80; curl -sf -XPUT \(web)", "", 3),
+            ("until curl -sf localhost:8500/v1/kv/go; do sleep 1; done; sleep 80; curl -sf -XPUT \(web)", "", 2),
             ("sleep 80", "", 0),
-            // It can't tell whether the job would survive the outage.
+            // The late start hides a bug of another program.
             (
-                "curl -sXPUT \(web); sleep 80",
-                #"program "api" { command = "sleep 1; curl -sf \#(web) && sleep 999" }"#, 3
+                "curl -sXPUT \(web); sleep 40",
+                #"program "api" { command = "sleep 1; curl -sf \#(web) || sleep 9999; while sleep 9; do curl -sf \#(web) || exit; done" }"#,
+                3
+            ),
+            // The missing setup only shows after the first step.
+            (
+                "curl -sXPUT \(web); sleep 40",
+                #"program "api" { command = "sleep 1; curl -sf \#(web) && sleep 9999; until curl -sf localhost:8500/v1/kv/go; do sleep 1; done; sleep 20; exit 1" }"#,
+                3
             ),
         ]
     )
-    func job_meetsTheWholeOutage_ifAStepWaitsForAnAlert(command: String, rest: String, status: Int) async throws {
+    func job_getsNoWrongVerdict_ifAStepWaitsForAnAlert(command: String, rest: String, status: Int) async throws {
         let text = """
             \(Self.app)
             program "job" { command = "\(command)"  job = true }
+            step { put = "go" }
             step "cut" { at = "10s"  crash = "s1,s2" }
             step { after = "alerts > 0"  heal = "cut" }
             expect { that = "leader elected" }
@@ -275,7 +322,7 @@ extension AlertConditionTests {
             """
         let outcome = try await run(text, rules: "{alert: A, expr: 'sum(rate(consul_kvs_apply_count[1m])) == 0'}")
         expectEqual(outcome.status, 3, "\(outcome)")
-        expect(outcome.output, contains: "only with a late start of the job job")
+        expect(outcome.output, contains: "with an earlier start of the job job, it passes")
     }
 
     @Test(.enabled(if: TestSystem.permitsTracing))
@@ -292,7 +339,7 @@ extension AlertConditionTests {
             rules: "{alert: A, expr: '\(rate))) < \(rate) offset 3m)) / 2'}"
         )
         expectEqual(outcome.status, 3, "\(outcome)")
-        expect(outcome.output, contains: "it fails with an earlier start of the job job")
+        expect(outcome.output, contains: "with an earlier start of the job job, the result is")
     }
 
     @Test(.enabled(if: TestSystem.permitsTracing))
