@@ -89,6 +89,15 @@ struct ResolvedScenario {
         if let index = readiness.firstIndex(where: { $0.map(scenario.needsRules) == true }) {
             throw FakeConsulError("alerts start only after all programs are ready", field: "program[\(index)].ready")
         }
+        for case (let index, let condition?) in readiness.enumerated() where condition.countsRequests {
+            if case .probe = condition.origin { continue }
+
+            let advice = "use a probe, or the requests of a path"
+            throw FakeConsulError(
+                "the requests of programs and loads only count once all programs are ready; " + advice,
+                field: "program[\(index)].ready"
+            )
+        }
 
         var triggers: [Trigger] = []
         for (index, step) in scenario.steps.enumerated() {

@@ -200,7 +200,8 @@ extension RunningScenario {
 
     /// Notes on what the number of the command's requests doesn't show.
     private var limitsOfEvidence: [String] {
-        var notes =
+        var notes = scenario.declaresPrograms ? ["the requests of the programs count too"] : []
+        notes +=
             testbed.journal.mayLackRefusals
             ? ["refused connections are not checked, because a real port can't observe them"] : []
         if isCutShort, let stepsEndedAt,

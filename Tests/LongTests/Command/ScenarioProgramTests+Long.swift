@@ -530,6 +530,15 @@ extension ScenarioProgramTests {
             + #"convergence_timeout = "1h"  expect { that = "requests of command = 1" }"#
         let outcome = try await run(text, "--", "sh", "-c", "curl -fs $CONSUL_HTTP_ADDR/v1/kv/a")
         expectEqual(outcome.status, 0, "\(outcome)")
+        expect("\(outcome)", contains: "the requests of the programs count too")
+    }
+
+    @Test(arguments: ["requests of app >= 1", "errors = 0"])
+    func ready_rejectsRequests_thatDoNotCountYet(condition: String) async throws {
+        let program = #"program "app" { command = "sleep 999"  ready = "\#(condition)" }"#
+        let outcome = try await run(program + #" load "l" { readers = 1  keys = "a/" }"#)
+        expectEqual(outcome.status, 1, "\(outcome)")
+        expect(outcome.errors, contains: "only count once all programs are ready")
     }
 
     @Test func command_runsWithSeveralInstancesBlocks() async throws {
