@@ -65,6 +65,8 @@ public struct Scenario: Sendable {
     package var prometheusInspector: (any PrometheusInspector)?
     /// True if only its pages matter. See `ControlRuns`.
     var isControlRun = false
+    /// True if its programs are all part of a monitor. Its jobs are then its setup, and the steps wait for them.
+    var isMonitor = false
     /// The jobs that only start after the healthy period of alert rules, so that they meet the steps as usual.
     var lateJobs: [String] = []
     /// True to run the programs as if there were no alerts, which then lack their history.

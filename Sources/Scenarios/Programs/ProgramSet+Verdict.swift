@@ -96,8 +96,11 @@ extension ProgramSet {
         let haveFinished = replicas.indices.allSatisfy { index in
             hasFinished(index) && states[index].allSatisfy { $0.since < run.startedAt + firstStep }
         }
-        guard haveFinished, !run.scenario.given.contains(where: \.action.isFault) else { return nil }
-        return .init(name: "the programs", verdict: .inconclusive("all of them had finished before the first step"))
+        let areSetup = run.scenario.isMonitor && run.scenario.hasRuleFiles
+        guard haveFinished, !areSetup, !run.scenario.given.contains(where: \.action.isFault) else { return nil }
+
+        let reason = "all of them had finished before the first step; if they are setup, run them in a given block"
+        return .init(name: "the programs", verdict: .inconclusive(reason))
     }
 
     /// The names of the jobs that were at work while the alerts got their data.

@@ -303,7 +303,8 @@ final class ProgramSet {
                 ? nil : "\(condition.text) is false (\(threshold.explanation(of: sample)))"
         }
         if program.isJob, isAwaited(program) {
-            return own.allSatisfy(hasFinished) ? nil : "the job has not finished"
+            let advice = scenario.isMonitor ? "; if it is the monitor, let it keep running, without job = true" : ""
+            return own.allSatisfy(hasFinished) ? nil : "the job has not finished" + advice
         }
 
         // A program that starts during a fault may only become ready after a step has healed that.
@@ -312,7 +313,7 @@ final class ProgramSet {
     }
 
     private func isAwaited(_ program: Program) -> Bool {
-        scenario.programs.contains { $0.dependencies.contains(program.name) }
+        scenario.isMonitor || scenario.programs.contains { $0.dependencies.contains(program.name) }
     }
 
     /// Returns true once a replica has used Consul, responds to its probes, and its services pass their checks.

@@ -217,6 +217,18 @@ extension AlertConditionTests {
         expect(outcome.output, contains: "unexpected exit of job")
     }
 
+    @Test(
+        .enabled(if: TestSystem.permitsTracing),
+        arguments: [("for i in $(seq 30); do curl -sf -XPUT \(web) || exit; sleep 1; done", 0), ("sleep 999", 1)]
+    )
+    func job_ofAMonitor_isItsSetup(command: String, status: Int) async throws {
+        write(#"prometheus { rules = ["a.yml"] } program "job" { command = "\#(command)"  job = true }"#, Self.down)
+        let flags = ["-only", "lost-quorum", "-seed", "1"]
+        let outcome = try await BuiltCommand.run(["alerts", "test", folder.path + "/a.hcl"] + flags)
+        expectEqual(Int(outcome.status), status, "\(outcome)")
+        expectEqual("\(outcome)".contains("without job = true"), status == 1, "\(outcome)")
+    }
+
     @Test func job_isRejected_besideACommand() async throws {
         let text = #"program "job" { command = "sleep 9999"  job = true } step { put = "a" } "#
         let outcome = try await run(text + Self.silence, flags: ["--", "true"])
@@ -281,8 +293,26 @@ extension AlertConditionTests {
         .enabled(if: TestSystem.permitsTracing),
         arguments: [
             ("sleep 80; curl -sf -XPUT \(web)", "", 3),
-            ("until curl -sf localhost:8500/v1/kv/go; do sleep 1; done; sleep 80; curl -sf -XPUT \(web)", "", 2),
+            ("until curl -sf localhost:8500/v1/kv/go; do sleep 1; done; sleep 15; curl -sf -XPUT \(web)", "", 2),
             ("sleep 80", "", 0),
+            // It is broken, but skips its work if it starts late.
+            (
+                "curl -sXPUT \(web)?cas=0 | grep true || exit 0; sleep 20; curl -sf -XPUT \(web)",
+                #"program "api" { command = "sleep 5; curl -sXPUT \#(web)?cas=0; sleep 9999" }"#, 3
+            ),
+            // Another program needs it to be running, and it has either ended or not begun.
+            (
+                "curl -sXPUT \(web); sleep 90; curl -sXDELETE \(web)",
+                #"""
+                program "api" {
+                  command = <<EOF
+                sleep 1; curl -sf \#(web) && found=yes
+                until curl -sf localhost:8500/v1/kv/go; do sleep 1; done
+                test "$found" && curl -sf \#(web) && sleep 9999
+                EOF
+                }
+                """#, 3
+            ),
             // The late start hides a bug of another program.
             (
                 "curl -sXPUT \(web); sleep 40",
