@@ -174,6 +174,18 @@ def check_slow_rules_in_real_prometheus():
         expect(is_right, f"{rule} in {outage}", row)
 
 
+def check_job_beside_real_prometheus():
+    with copy_of_examples() as folder:
+        file = folder / "pipeline/monitor.hcl"
+        job = 'program "batch" { command = "sleep 90"  job = true }'
+        file.write_text(f'{file.read_text()}\n{job}\nstep {{ crash = "s2" }}\n')
+        result = subprocess.run(
+            [BINARY, "scenario", "run", file, "-seed=1"], text=True, capture_output=True
+        )
+    if result.returncode != 1 or "could miss the steps" not in result.stderr:
+        problems.append(f"a job beside Prometheus was not rejected: {result}")
+
+
 def write_rules(folder, rules):
     group = [{**rule, "labels": {"severity": "critical"}} for rule in rules]
     (folder / "rules.yml").write_text(json.dumps({"groups": [{"name": "a", "rules": group}]}))
@@ -194,6 +206,7 @@ if not tracing.is_permitted():
 check_examples()
 check_report_of_real_prometheus()
 check_slow_rules_in_real_prometheus()
+check_job_beside_real_prometheus()
 for path, missed in list(MISSES.items())[: None if IS_COMPLETE else 1]:
     check_agreement(ROOT / path, missed)
 sys.exit("\n".join(problems) or None)

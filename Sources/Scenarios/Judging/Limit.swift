@@ -298,9 +298,11 @@ extension Limit {
         "With alert rules, the programs also run during the healthy period before the scenario, which can take many "
             + "minutes.",
         .noticed(
-            "A total or your own `command` is inconclusive if that time changes its result. If a job was at work then, "
-                + "the run is repeated, and starts that job later. A result is inconclusive if it depends on when the "
-                + "job starts. Beside a command after `--`, such a job is an error"
+            "A total or your own `command` is inconclusive if that time changes its result. A job that has not "
+                + "finished before that period is an error. If a check or a session expires in it, a failure that may "
+                + "depend on that is inconclusive",
+            [.programs, .healthChecks, .ttls],
+            .failure
         )
     )
     package static let realProcessIDs = Limit(

@@ -67,10 +67,6 @@ public struct Scenario: Sendable {
     var isControlRun = false
     /// True if its programs are all part of a monitor. Its jobs are then its setup, and the steps wait for them.
     var isMonitor = false
-    /// The jobs that only start after the healthy period of alert rules, so that they meet the steps as usual.
-    var lateJobs: [String] = []
-    /// True to run the programs as if there were no alerts, which then lack their history.
-    var skipsHealthyPeriod = false
     /// The user's programs. Only a file can have them, because only the command can run them.
     package var programs: [Program] = []
     var probes: [Probe] = []

@@ -103,19 +103,6 @@ extension ProgramSet {
         return .init(name: "the programs", verdict: .inconclusive(reason))
     }
 
-    /// The names of the jobs that were at work while the alerts got their data.
-    var jobsToStartLater: [String] {
-        guard run.hasBegun, let time = run.headStart, !time.isEmpty else { return [] }
-        return jobs(atWorkAt: time.lowerBound)
-    }
-
-    /// Returns the names of the file's jobs that had not finished at a time.
-    func jobs(atWorkAt time: Instant) -> [String] {
-        zip(programs, states).filter { program, states in
-            program.isJob && program.arguments == nil && states.last { $0.since <= time }?.phase != .gone
-        }.map(\.0.name).unique
-    }
-
     private static let noRequest = "no program sent a request to this cluster; its agent is at CONSUL_HTTP_ADDR"
 
     /// The first finding of each rule and severity, and each missing permission.

@@ -66,7 +66,7 @@ final class ProgramSet {
     /// A delay that moves the steps to another moment between two scrapes, for intervals of up to a minute.
     var scrapeShift: Duration {
         let hasPages = run.resolved.conditions.contains { $1.measure.isAboutPages }
-        guard isVirtual, hasPages, !scenario.skipsHealthyPeriod else { return .zero }
+        guard isVirtual, hasPages else { return .zero }
         return .seconds(75) * Scenario.scrapePhase(of: testbed.seed)
     }
     var expectsRules: Bool { scenario.expectations.contains { if case .rules = $0.assertion { true } else { false } } }
@@ -231,23 +231,12 @@ final class ProgramSet {
             replica.onLine = synchronized { [unowned self] in record(line: $0, of: index) }
             replica.onExit = synchronized { [unowned self] in exited(index, wasTerminated: $0) }
         }
-        startPrograms(except: latePrograms, then: resume)
-    }
-
-    /// The names of the scenario's `lateJobs`, and of the programs that wait for them.
-    private var latePrograms: [String] {
-        var names = scenario.lateJobs
-        while let next = programs.first(where: {
-            !names.contains($0.name) && $0.dependencies.contains(where: names.contains)
-        }) {
-            names.append(next.name)
-        }
-        return names
+        startPrograms(then: resume)
     }
 
     /// Starts the programs that have not started yet, and continues when they are ready.
-    func startPrograms(except names: [String] = [], then resume: @escaping () -> Void) {
-        let declared = zip(scenario.declaredPrograms, run.resolved.readiness).filter { !names.contains($0.0.name) }
+    private func startPrograms(then resume: @escaping () -> Void) {
+        let declared = Array(zip(scenario.declaredPrograms, run.resolved.readiness))
         for (program, readiness) in declared where !run.isOver {
             if let start = startTimes[program.name], !readyPrograms.contains(program.name) {
                 checkReadiness(of: program, readiness, since: start)
@@ -258,7 +247,7 @@ final class ProgramSet {
 
         guard !run.isOver else { return }
         guard readyPrograms.count < declared.count else { return resume() }
-        run.after(.milliseconds(250)) { [self] in startPrograms(except: names, then: resume) }
+        run.after(.milliseconds(250)) { [self] in startPrograms(then: resume) }
     }
 
     private func launch(_ program: Program) {

@@ -243,8 +243,7 @@ final class ControlRuns: Sendable {
         _ perform: Perform
     ) throws(FakeConsulError) -> (pages: [Page], problem: String?) {
         let scenario = run.control(without: steps, for: length, counting: check.condition)
-        let variant = "\(scenario.source.flags) \(scenario.lateJobs) \(scenario.skipsHealthyPeriod)"
-        let key = "\(run.faults.schedule.assignment) \(variant) \(scenario.text)"
+        let key = "\(run.faults.schedule.assignment) \(scenario.source.flags) \(scenario.text)"
         var known = outcomes { $0[key] }
         if known == nil {
             let control = Result { () throws(FakeConsulError) in try perform(scenario) }

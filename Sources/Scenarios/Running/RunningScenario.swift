@@ -50,8 +50,9 @@ package final class RunningScenario {
     private(set) var realAlerts: AlertSummary?
     private(set) var realRuleTimes = RuleTimes()
     private(set) var healthyPeriod: HealthyPeriod?
-    /// The time for which the programs have run before the scenario only because of alerts.
-    private(set) var headStart: Range<Instant>?
+    /// The time for which alerts have delayed the scenario; nil unless a check or a session has expired in it.
+    private(set) var delayWithExpiry: Duration?
+    private var delay: (start: Instant, expiries: ExpiryObserver)?
     /// These two observe the programs.
     private(set) var tracker: RequestTracker?
     private(set) var recorder: TimelineRecorder?
@@ -215,32 +216,42 @@ package final class RunningScenario {
             guard scenario.declaresPrograms else { return startAlerts() }
 
             steps.drawSchedules()
-            let usualStart = testbed.now + leadTime
-            headStart = usualStart..<usualStart
-            after(leadTime + (programs?.scrapeShift ?? .zero)) { [unowned self] in startAlerts() }
+            after(timing.warmUpTime + (programs?.phaseShift ?? .zero)) { [unowned self] in waitForScrapePhase() }
         }
     }
 
-    /// The time for which the programs run before the scenario's start, once they are ready.
-    private var leadTime: Duration { timing.warmUpTime + (programs?.phaseShift ?? .zero) }
+    /// A job must meet the steps at its usual time, so nothing may delay the scenario while one is at work.
+    private func waitForScrapePhase() {
+        guard let job = programs?.unfinishedJob else {
+            guard let shift = programs?.scrapeShift, shift > .zero else { return startAlerts() }
 
-    private var allowsHealthyPeriod: Bool { !scenario.skipsHealthyPeriod && !timeline.hasActiveFaults }
+            observeDelay()
+            return after(shift) { [unowned self] in startAlerts() }
+        }
+        guard !timeline.hasActiveFaults, scenario.alertRules != nil || realPrometheus != nil else {
+            return startAlerts()
+        }
+
+        let text =
+            "\(job), so it could miss the steps while the alerts get their data. If it sets something up, run it in a "
+            + "given block. If the alerts need its work, let it keep running, without job = true. If the steps are "
+            + "meant for it, test it in a file without alerts"
+        abort(because: LimitEncounter(.healthyPeriod, text).text)
+    }
+
+    /// The Prometheus among the programs, if the run can give it a healthy period.
+    private var realPrometheus: PrometheusServer? {
+        scenario.prometheusInspector != nil && testbed is EmbeddedTestbed ? PrometheusServer(in: self) : nil
+    }
 
     /// Starts the simulated Prometheus, if there is one, and then the command or the scenario's clock.
     private func startAlerts() {
         guard let rules = scenario.alertRules else { return fillRangesOfRealPrometheus() }
 
-        if allowsHealthyPeriod, programs?.command != nil, let job = programs?.jobs(atWorkAt: testbed.now).first {
-            let text =
-                "the job \(job) could miss the steps while the alerts get their data, and a run with a command can't be "
-                + "repeated with a later start. Start the job from your command, or in a given block"
-            return abort(because: LimitEncounter(.healthyPeriod, text).text)
-        }
-
         do {
             alerts = AlertMonitor(try rules.makeEvaluator(for: scenario, on: testbed), in: self)
             alerts?.evaluator.start(
-                allowsHealthyPeriod: { [weak self] in self?.allowsHealthyPeriod ?? false },
+                hasFaults: { [weak self] in self?.timeline.hasActiveFaults ?? true },
                 then: beginHealthyPeriod()
             )
         } catch {
@@ -250,39 +261,40 @@ package final class RunningScenario {
 
     /// An average over a range that began with the run would react much faster than in production.
     private func fillRangesOfRealPrometheus() {
-        guard let inspector = scenario.prometheusInspector, testbed is EmbeddedTestbed,
-            let server = PrometheusServer(in: self)
-        else { return startLateJobs() }
+        guard let inspector = scenario.prometheusInspector, let server = realPrometheus else { return startCommand() }
 
         inspector.readRuleTimes(of: server) { [self] times in
             realRuleTimes = times
-            after(allowsHealthyPeriod ? times.history : .zero, beginHealthyPeriod())
+            after(timeline.hasActiveFaults ? .zero : times.history, beginHealthyPeriod())
         }
     }
 
     /// Returns the callback that ends the period, and goes on with the run.
     private func beginHealthyPeriod() -> () -> Void {
         let endsOfChecks = checks.map { $0.beginHealthyPeriod() }
+        observeDelay()
         return { [weak self, start = testbed.now] in
             guard let self else { return }
 
             healthyPeriod = start < testbed.now ? HealthyPeriod(time: start..<testbed.now) : nil
             endsOfChecks.forEach { $0() }
-            startLateJobs()
+            startCommand()
         }
     }
 
-    private func startLateJobs() {
-        headStart = headStart.map { $0.lowerBound..<max($0.lowerBound, testbed.now) }
-        guard let programs, !scenario.lateJobs.isEmpty else { return startCommand() }
-
-        programs.startPrograms { [unowned self] in
-            steps.drawSchedules()
-            after(leadTime) { [unowned self] in startCommand() }
+    /// A TTL that the setup has chosen for the scenario can expire while alerts delay its start.
+    private func observeDelay() {
+        if delay == nil, !timeline.hasActiveFaults {
+            delay = (testbed.now, ExpiryObserver(of: Array(testbed.agents.indices), on: testbed))
         }
     }
 
     private func startCommand() {
+        if case (let start, var expiries)? = delay.take(), start < testbed.now {
+            expiries.sample()
+            delayWithExpiry = expiries.hasSeenExpiry ? testbed.now - start : nil
+        }
+
         guard let programs, let command = programs.command else { return begin() }
         programs.startCommand(command)
     }

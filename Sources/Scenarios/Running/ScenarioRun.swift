@@ -49,12 +49,12 @@ public struct ScenarioRun: Sendable {
     package var repetition: String?
     /// True if a check is undecided although there was something to observe, so that it may hide a violation.
     var lacksData: Bool { lacksOtherData || checks.contains { !$0.verdict.isPass && $0.hasMetLimit } }
-    private var lacksOtherData: Bool
+    private let lacksOtherData: Bool
     /// The findings that don't change the verdict.
     var warnings: [String]
 
     /// The reason why the run was aborted or did not converge; nil otherwise.
-    var problem: Ending?
+    let problem: Ending?
     /// All failures with their times, in order.
     var violations: [Violation] {
         let texts = zip(scenario.expectations, checks).compactMap { expectation, check in
@@ -65,30 +65,26 @@ public struct ScenarioRun: Sendable {
         return (texts + findings).sorted { $0.at < $1.at }
     }
     /// Violated invariants, and steps that did not run.
-    var findings: [Violation]
+    let findings: [Violation]
     /// The times whose chains of events the report shows: those of the first failures. Without a failure, it is
     /// the time of the first withdrawn failure, or else the run's end.
     var explainedTimes: [Duration] {
         violations.isEmpty ? [doubtedAt] : Array(violations.map(\.at).unique.prefix(Self.maxChains))
     }
-    var doubtedAt: Duration
+    private let doubtedAt: Duration
     /// True if a step never ran, or a load never started.
     let isIncomplete: Bool
     /// After a search that has passed, each is from the run in which it came closest to failing.
     var checks: [Judgement]
     /// The checks besides the expectations. Violated invariants are in `findings` instead.
     var otherChecks: [Check] { builtInChecks + (searchVerdict.map { [Check(name: "the seeds", verdict: $0)] } ?? []) }
-    private var builtInChecks: [Check]
+    private let builtInChecks: [Check]
     /// The time at which the run started.
     let startedAt: Instant
     let timeline: Timeline
     /// The calls of the receivers, and the changes of the alerts, in order.
     let notifications: [(at: Duration, text: String)]
     var pageChecks: [PageCheck]
-    /// See `Scenario.lateJobs`.
-    let jobsToStartLater: [String]
-    /// True if a trigger or a program can react to an alert that needs the healthy period.
-    let actsOnHistory: Bool
     /// Nil without Prometheus rules.
     let alerts: AlertSummary?
     let requests: [RequestEvent]
@@ -123,11 +119,6 @@ public struct ScenarioRun: Sendable {
         doubtedAt = running.withdrawnTimes.min() ?? running.now
         warnings = (running.warnings + running.coverageWarnings).unique
         pageChecks = running.pageChecks
-        jobsToStartLater = running.programs?.jobsToStartLater ?? []
-        // Any program can listen to a real Prometheus.
-        let hasPrometheus = running.alerts == nil || running.realAlerts != nil
-        let waitsForAlerts = running.resolved.startConditions.contains(where: scenario.needsRules)
-        actsOnHistory = running.healthyPeriod != nil && (waitsForAlerts || hasPrometheus)
         alerts = running.alertSummary
         isIncomplete = running.isIncomplete
         checks = running.judgements
@@ -176,12 +167,6 @@ public struct ScenarioRun: Sendable {
         if pageChecks.contains(where: { ControlRuns.kind(for: $0, in: self) != nil }) {
             warnings.append(ControlRuns.absence)
         }
-    }
-
-    /// Keeps the run from passing.
-    mutating func doubt(_ name: String, because reason: String) {
-        builtInChecks.append(Check(name: name, verdict: .inconclusive(reason)))
-        lacksOtherData = true
     }
 
     /// Adds the remarks of the programs' driver, apart from those that the run knows as limits.

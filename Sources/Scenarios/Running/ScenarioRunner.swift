@@ -59,12 +59,6 @@ package final class ScenarioRunner: Sendable {
     /// Blocks until the run and its control runs have ended. Several threads can call it at once.
     package func run(_ scenario: Scenario, _ settings: RunSettings) throws(FakeConsulError) -> ScenarioRun {
         let scenario = try Result { try loadRules(scenario) }.mapError(Self.error).get()
-        return try runWithControls(scenario, settings).withTimelyJobs { variant throws(FakeConsulError) in
-            try runWithControls(variant, settings)
-        }
-    }
-
-    private func runWithControls(_ scenario: Scenario, _ settings: RunSettings) throws(FakeConsulError) -> ScenarioRun {
         var run = try runOnce(scenario, settings)
         try controls.check(&run) { control throws(FakeConsulError) in try runOnce(control, settings) }
         return run

@@ -26,8 +26,8 @@ package protocol AlertEvaluator: AnyObject {
 
     /// Starts to scrape, and continues when the scenario can begin.
     ///
-    /// - Parameter allowsHealthyPeriod: if it returns true now, the rules' ranges are filled first.
-    func start(allowsHealthyPeriod: @escaping () -> Bool, then resume: @escaping () -> Void)
+    /// - Parameter hasFaults: returns true while a fault is active. If none is now, the rules' ranges are filled first.
+    func start(hasFaults: @escaping () -> Bool, then resume: @escaping () -> Void)
     /// Evaluates the rules on all complete scrapes, and returns the time up to which the alerts are known.
     func update() throws(FakeConsulError) -> Instant
     /// Returns the times of the evaluations so far, in order, optionally only those after a time.

@@ -29,6 +29,12 @@ struct LimitLog {
         }
         found += testbed.watchGaps.prefix(1).map { LimitEncounter(.watchHandlers, $0) }
         found += run.settingsWithoutEffect.map { [LimitEncounter(.settings, $0)] } ?? []
+        if let delay = run.delayWithExpiry {
+            let text =
+                "a check has failed, or a session has expired, in the \(delay.roughText) before the scenario "
+                + "in which the alerts got their data. If nothing renews a TTL, make it longer"
+            found.append(LimitEncounter(.healthyPeriod, text))
+        }
 
         encounters = found
         origin = run.startedAt

@@ -52,7 +52,7 @@ final class RuleEvaluator: AlertEvaluator {
     private(set) var knownUntil: Instant
 
     private let testbed: Testbed
-    /// False if the run has no healthy period, as when its setup has injected a fault.
+    /// False if the scenario's setup has injected a fault.
     private var startedHealthy = true
     /// The reason why a rule doesn't count, by its number.
     private var gaps: [Int: String] = [:]
@@ -83,19 +83,18 @@ final class RuleEvaluator: AlertEvaluator {
         evaluationDelay = min(log.step, groups.first?.interval ?? .zero) * Int((testbed.seed &* 61) % 100) / 100
     }
 
-    func start(allowsHealthyPeriod: @escaping () -> Bool, then resume: @escaping () -> Void) {
-        startedHealthy = allowsHealthyPeriod()
+    func start(hasFaults: @escaping () -> Bool, then resume: @escaping () -> Void) {
+        let isHealthy = !hasFaults()
         let healthyPeriod = rules.healthyPeriod(seed: testbed.seed)
-        let settlingTime = startedHealthy ? LoadedRules.settlingTime : .zero
+        let settlingTime = isHealthy ? LoadedRules.settlingTime : .zero
         firstScrape = testbed.now + settlingTime
         testbed.after(settlingTime) { [weak log] in log?.start() }
+        startedHealthy = isHealthy
         // The scrapes keep their token in the agents' caches, which delays the effect of a step on that token.
         let idleUntil =
             testbed.state.managementToken.isEmpty ? .latest : firstScrape + healthyPeriod - ScrapeLog.idleTime
-        log.mayRepeat = { [testbed, startedHealthy] in
-            startedHealthy && allowsHealthyPeriod() && testbed.now < idleUntil
-        }
-        guard startedHealthy else { return testbed.after(.zero, resume) }
+        log.mayRepeat = { [testbed] in !hasFaults() && isHealthy && testbed.now < idleUntil }
+        guard isHealthy else { return testbed.after(.zero, resume) }
 
         for index in groups.indices {
             groups[index].skipped = Int(rules.reactionTime.nanoseconds / groups[index].interval.nanoseconds)

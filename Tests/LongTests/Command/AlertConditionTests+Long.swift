@@ -110,111 +110,97 @@ extension AlertConditionTests {
     private static let app = #"program "app" { command = "curl -s localhost:8500/v1/status/leader; sleep 99999" }"#
     private static let web = "localhost:8500/v1/kv/web"
 
-    /// The job's command, the rest of the file, and the exit status.
-    private static let jobs: [(String, String, Int32)] = [
-        ("sleep 40; curl -sf localhost:8500/v1/status/leader", "", 2),
-        ("sleep 40; curl -sf --retry 9 --retry-all-errors localhost:8500/v1/status/leader", "", 0),
-        ("sleep 40; curl -sf localhost:8500/v1/status/leader || exit; sleep 150", "", 2),
-        (
-            "sleep 40; curl -s localhost:8500 || curl -d down pager",
-            #"receiver "pager" {} expect { never = "calls of pager > 0" }"#, 2
-        ),
-        ("mkdir $TMPDIR/pid && sleep 15 && rmdir $TMPDIR/pid", #"step { at = "5s"  restart = "job" }"#, 2),
-        ("mkdir $TMPDIR/pid && sleep 15 && rmdir $TMPDIR/pid", #"step { at = "5s"  crash = "job-1"  for = "1s" }"#, 2),
-        ("sleep 40; curl -sf localhost:8500/v1/status/leader || sleep 9999", "", 2),
-        // It violates an expectation before the step.
-        (
-            "sleep 8; curl -sXPUT -d off \(web); sleep 3; curl -sXPUT --retry 9 --retry-all-errors -d on \(web)",
-            #"given { put = "web"  value = "on" } expect { always = "value of web = on" }"#, 2
-        ),
-        ("sleep 4; curl -sf localhost:8500/v1/status/leader", "", 0),
-        // The time in which it starts doesn't belong to the healthy period.
-        ("echo begin; sleep 40", #"probe "p" { of = "job"  output = "begin" } expect { that = "lines of p = 1" }"#, 0),
-        ("sleep 40; curl -sf localhost:8500", #"program "next" { command = "sleep 999"  after = ["job"] }"#, 0),
-        // Only a job that meets the step can meet the expectation.
-        (
-            "sleep 40; curl -s localhost:8500 || echo gave up",
-            #"probe "p" { of = "job"  output = "gave up" } expect { at = "10s"  that = "lines of p = 1"  within = "1m" }"#,
-            0
-        ),
-        // It is broken, and can't start late, because another program needs its first write.
-        (
-            "curl -sXPUT \(web); sleep 40; curl -sf \(web)",
-            #"program "api" { command = "sleep 1; curl -sf \#(web) && sleep 999" }"#, 2
-        ),
-        // The same, but it only pages.
-        (
-            "curl -sXPUT \(web); sleep 40; curl -s localhost:8500 || curl -d down pager",
-            #"""
-            program "api" { command = "sleep 1; curl -sf \#(web) && sleep 999" }
-            receiver "pager" {}
-            expect { never = "calls of pager > 0" }
-            """#, 2
-        ),
-        // Its late start hides a bug of another program.
-        (
-            "curl -sXPUT \(web); sleep 40",
-            #"""
-            program "api" {
-              command = "sleep 1; curl -sf \#(web) || sleep 9999; while sleep 30; do curl -sf \#(web) || exit; done"
-            }
-            step { at = "10s"  crash = "agent:api-1"  for = "40s" }
-            """#, 2
-        ),
-        // It can't start late, and with its head start, it has finished before the step.
-        (
-            "curl -sXPUT \(web); sleep 80",
-            #"""
-            program "api" { command = "sleep 1; curl -sf \#(web) && sleep 999" }
-            step { at = "5s"  pause = "job"  for = "1s" }
-            """#, 1
-        ),
-        // Only its late start causes a page, which arrives during the scenario.
-        (
-            "curl -sXPUT \(web); sleep 40",
-            #"""
-            program "monitor" {
-              command = <<EOF
-            sleep 1; curl -sf \#(web) && sleep 9999
-            until curl -sf \#(web); do sleep 10; done
-            sleep 20; curl -d late pager; sleep 9999
-            EOF
-            }
-            receiver "pager" {}
-            expect { never = "calls of pager > 0" }
-            """#, 3
-        ),
-    ]
+    /// It fails if it meets the outage, and doesn't retry.
+    private static let job = """
+        program "job" { command = "sleep 40; curl -sf $CONSUL_HTTP_ADDR/v1/status/leader"  job = true }
+        step { at = "10s"  crash = "agent:job-1"  for = "40s" }
 
-    @Test(.enabled(if: TestSystem.permitsTracing), arguments: jobs)
-    func job_missesNoStep_becauseOfTheHealthyPeriod(command: String, rest: String, status: Int32) async throws {
-        let text = """
-            \(Self.app)
-            program "job" { command = "\(command)"  job = true }
-            \(rest)
-            step { at = "10s"  crash = "agent:job-1"  for = "40s" }
+        """
 
-            """
-        let outcome = try await run(text + Self.silence)
-        expectEqual(outcome.status, status, "\(outcome)")
-        expectEqual("\(outcome)".contains("only started after"), [1, 3].contains(status), "\(outcome)")
+    @Test(.enabled(if: TestSystem.permitsTracing), arguments: [["-seed", "1"], ["--", "true"]])
+    func job_isRejected_ifItWouldWorkInTheHealthyPeriod(flags: [String]) async throws {
+        let outcome = try await run(Self.job + Self.silence, flags: flags)
+        expectEqual(outcome.status, 1, "\(outcome)")
+        expect("\(outcome)", contains: "the job job-1 has not finished, so it could miss the steps")
+    }
+
+    /// These seeds would otherwise move the steps to other moments between two scrapes.
+    @Test(.enabled(if: TestSystem.permitsTracing), arguments: 1...4)
+    func job_meetsTheSteps_besideAReceiver(seed: Int) async throws {
+        write(Self.job + #"receiver "pager" {} expect { never = "calls of pager > 0" }"#, Self.down)
+        let outcome = try await BuiltCommand.run(["scenario", "run", folder.path + "/a.hcl", "-seed", "\(seed)"])
+        expectEqual(outcome.status, 2, "\(outcome)")
+        expect(outcome.output, contains: "unexpected exit of job")
     }
 
     @Test(.enabled(if: TestSystem.permitsTracing))
-    func job_missesNoStep_ifAnotherProgramOnlyWaitsForItsFirstWrite() async throws {
+    func job_meetsTheSteps_ifAFaultLeavesNoHealthyPeriod() async throws {
+        let outcome = try await run(
+            Self.job + #"given { crash = "s3" } expect { that = "leader elected" }"# + Self.silence
+        )
+        expect(outcome.output, contains: "unexpected exit of job")
+    }
+
+    @Test(
+        .enabled(if: TestSystem.permitsTracing),
+        arguments: [
+            #"given { run = "sleep 20; curl -sXPUT \#(web)" }"#,
+            #"program "setup" { command = "curl -sXPUT \#(web)"  job = true }"#,
+            #"program "setup" { command = "sleep 20; curl -sXPUT \#(web)"  job = true }"#
+                + #" program "next" { command = "sleep 9999"  after = "setup" }"#,
+        ]
+    )
+    func setup_endsBeforeTheHealthyPeriod(setup: String) async throws {
+        let step = #" step { run = "curl -sf \#(Self.web)" } "#
+        let outcome = try await run(setup + Self.app + step + Self.silence)
+        expectEqual(outcome.status, 0, "\(outcome)")
+    }
+
+    @Test(
+        .enabled(if: TestSystem.permitsTracing),
+        arguments: [
+            ("agent/check/register", #"{"Name": "a", "TTL": "20s", "Status": "passing"}"#, true),
+            ("agent/check/register", #"{"Name": "a", "TTL": "2h", "Status": "passing"}"#, false),
+            ("session/create", #"{"TTL": "15s"}"#, true),
+        ]
+    )
+    func expiry_inTheHealthyPeriod_causesNoFailure(path: String, body: String, hasExpired: Bool) async throws {
         let text = """
-            program "job" {
-              command = "curl -sXPUT -d on \(Self.web); sleep 40; curl -sf \(Self.web) || exit; sleep 150"
-              job = true
-              ready = "value of web = on"
+            given {
+              run = <<EOF
+            curl -sfXPUT localhost:8500/v1/\(path) -d '\(body)'
+            EOF
             }
-            program "api" { command = "curl -sf \(Self.web) && sleep 999"  after = ["job"] }
-            step { at = "10s"  crash = "agent:job-1"  for = "40s" }
+            program "app" { command = "echo ready; sleep 9999" }
+            step { put = "a" }
+            expect { command = "curl -s localhost:8500/v1/agent/checks localhost:8500/v1/session/list | grep -E 'passing|15s'" }
 
             """
         let outcome = try await run(text + Self.silence)
-        expectEqual(outcome.status, 2, "\(outcome)")
-        expect(outcome.output, contains: "unexpected exit of job")
+        expectEqual(outcome.status, hasExpired ? 3 : 0, "\(outcome)")
+        expectEqual(outcome.output.contains("If nothing renews a TTL"), hasExpired, "\(outcome)")
+    }
+
+    @Test(.enabled(if: TestSystem.permitsTracing))
+    func expiry_causesNoFailure_ifASeedMovesTheStepsBetweenScrapes() async throws {
+        let text = """
+            given {
+              run = <<EOF
+            url=localhost:8500/v1/agent/service/register
+            curl -sfXPUT $url -d '{"Name":"db","Check":{"TTL":"12s","Status":"passing"}}'
+            EOF
+            }
+            \(Self.app)
+            receiver "pager" {}
+            step "write" { put = "a" }
+            expect { after = "write"  that = "instances of db = 1"  within = "1s" }
+            expect { never = "calls of pager > 0" }
+            duration = "2s"
+            """
+        write(text, Self.down)
+        let outcome = try await BuiltCommand.run(["scenario", "run", folder.path + "/a.hcl", "-seeds", "4"])
+        expectEqual(outcome.status, 3, "\(outcome)")
+        expect(outcome.output, contains: "If nothing renews a TTL")
     }
 
     @Test(
@@ -227,160 +213,6 @@ extension AlertConditionTests {
         let outcome = try await BuiltCommand.run(["alerts", "test", folder.path + "/a.hcl"] + flags)
         expectEqual(Int(outcome.status), status, "\(outcome)")
         expectEqual("\(outcome)".contains("without job = true"), status == 1, "\(outcome)")
-    }
-
-    @Test func job_isRejected_besideACommand() async throws {
-        let text = #"program "job" { command = "sleep 9999"  job = true } step { put = "a" } "#
-        let outcome = try await run(text + Self.silence, flags: ["--", "true"])
-        expectEqual(outcome.status, 1, "\(outcome)")
-        expect("\(outcome)", contains: "the job job could miss the steps")
-    }
-
-    /// A rule, and the rest of the file. One of them needs the service or the key that a slow job creates.
-    private static let slowSetups = [
-        ("{alert: A, expr: consul_catalog_services < 2, for: 1m}", ""),
-        (down, #"program "api" { command = "sleep 1; curl -sf \#(web) && sleep 999" }"#),
-        (
-            down,
-            #"""
-            program "api" { command = "sleep 1; while :; do curl -sf \#(web) || echo missing; sleep 60; done" }
-            probe "p" { of = "api"  output = "missing" }
-            expect { never = "lines of p > 0" }
-            """#
-        ),
-        // The program reads its configuration once, which only shows at the end.
-        (
-            down,
-            #"""
-            program "api" { command = "sleep 1; curl -sf \#(web) && echo found; sleep 999" }
-            probe "p" { of = "api"  output = "found" }
-            expect { that = "lines of p = 1" }
-            """#
-        ),
-    ]
-
-    @Test(.enabled(if: TestSystem.permitsTracing), arguments: slowSetups)
-    func setupJob_decidesNoResult_untilTheFileSaysWhatItIs(rule: String, rest: String) async throws {
-        let command = """
-            <<EOF
-            curl -sXPUT \(Self.web); sleep 20; curl -sXPUT localhost:8500/v1/agent/service/register -d '{"Name":"web"}'
-            EOF
-
-            """
-        func run(_ setup: String) async throws -> BuiltCommand.Outcome {
-            let text = """
-                prometheus { rules = ["a.yml"]  exporter = true }
-                \(setup)
-                step { at = "5s"  put = "a"  value = "1" }
-                \(rest)
-
-                """
-            write(text + Self.silence, rule)
-            return try await BuiltCommand.run(["scenario", "run", folder.path + "/a.hcl", "-seed", "1"])
-        }
-
-        let job = #"program "setup" { job = true  command = \#(command) }"#
-        let unclear = try await run(job + Self.app)
-        expect([1, 3].contains(unclear.status), "\(unclear)")
-        expect("\(unclear)", contains: "run it in a given block")
-
-        let given = try await run("given { run = \(command) }" + Self.app)
-        expectEqual(given.status, 0, "\(given)")
-    }
-
-    /// Without its history, the average falls at once. With it, the outage lasts for more than a minute.
-    @Test(
-        .enabled(if: TestSystem.permitsTracing),
-        arguments: [
-            ("sleep 80; curl -sf -XPUT \(web)", "", 3),
-            ("until curl -sf localhost:8500/v1/kv/go; do sleep 1; done; sleep 15; curl -sf -XPUT \(web)", "", 2),
-            ("sleep 80", "", 0),
-            // It is broken, but skips its work if it starts late.
-            (
-                "curl -sXPUT \(web)?cas=0 | grep true || exit 0; sleep 20; curl -sf -XPUT \(web)",
-                #"program "api" { command = "sleep 5; curl -sXPUT \#(web)?cas=0; sleep 9999" }"#, 3
-            ),
-            // Another program needs it to be running, and it has either ended or not begun.
-            (
-                "curl -sXPUT \(web); sleep 90; curl -sXDELETE \(web)",
-                #"""
-                program "api" {
-                  command = <<EOF
-                sleep 1; curl -sf \#(web) && found=yes
-                until curl -sf localhost:8500/v1/kv/go; do sleep 1; done
-                test "$found" && curl -sf \#(web) && sleep 9999
-                EOF
-                }
-                """#, 3
-            ),
-            // The late start hides a bug of another program.
-            (
-                "curl -sXPUT \(web); sleep 40",
-                #"program "api" { command = "sleep 1; curl -sf \#(web) || sleep 9999; while sleep 9; do curl -sf \#(web) || exit; done" }"#,
-                3
-            ),
-            // The missing setup only shows after the first step.
-            (
-                "curl -sXPUT \(web); sleep 40",
-                #"program "api" { command = "sleep 1; curl -sf \#(web) && sleep 9999; until curl -sf localhost:8500/v1/kv/go; do sleep 1; done; sleep 20; exit 1" }"#,
-                3
-            ),
-        ]
-    )
-    func job_getsNoWrongVerdict_ifAStepWaitsForAnAlert(command: String, rest: String, status: Int) async throws {
-        let text = """
-            \(Self.app)
-            program "job" { command = "\(command)"  job = true }
-            step { put = "go" }
-            step "cut" { at = "10s"  crash = "s1,s2" }
-            step { after = "alerts > 0"  heal = "cut" }
-            expect { that = "leader elected" }
-            \(rest)
-            """
-        let outcome = try await run(text, rules: "{alert: A, expr: 'avg_over_time(up[3m]) < 0.5'}")
-        expectEqual(Int(outcome.status), status, "\(outcome)")
-    }
-
-    @Test(.enabled(if: TestSystem.permitsTracing))
-    func expectedAlert_isInconclusive_ifOnlyTheHeadStartOfAJobAllowsIt() async throws {
-        let text = """
-            \(Self.app)
-            program "job" { command = "for i in $(seq 30); do curl -sXPUT -d $i \(Self.web); sleep 5; done"  job = true }
-            load "orders" { writers = 1  keys = "orders/" }
-            step "stop" { at = "10s"  stop = "orders"  for = "3m" }
-            expect { during = "stop"  that = "alerts > 0"  within = "2m" }
-            """
-        let outcome = try await run(text, rules: "{alert: A, expr: 'sum(rate(consul_kvs_apply_count[1m])) == 0'}")
-        expectEqual(outcome.status, 3, "\(outcome)")
-        expect(outcome.output, contains: "with an earlier start of the job job, it passes")
-    }
-
-    @Test(.enabled(if: TestSystem.permitsTracing))
-    func silence_isInconclusive_ifTheLateStartOfAJobRemovesTheBaseline() async throws {
-        let text = """
-            convergence_timeout = "12m"
-            program "job" { command = "for i in $(seq 45); do curl -sXPUT \(Self.web); sleep 10; done"  job = true }
-            step { at = "10s"  crash = "agent:job-1"  for = "70s" }
-
-            """
-        let rate = "sum(rate(consul_kvs_apply_count[1m]"
-        let outcome = try await run(
-            text + Self.silence,
-            rules: "{alert: A, expr: '\(rate))) < \(rate) offset 3m)) / 2'}"
-        )
-        expectEqual(outcome.status, 3, "\(outcome)")
-        expect(outcome.output, contains: "with an earlier start of the job job, the result is")
-    }
-
-    @Test(.enabled(if: TestSystem.permitsTracing))
-    func randomFaults_hitAJob_thatStartsAfterTheHealthyPeriod() async throws {
-        let text = """
-            program "job" { command = "mkdir $TMPDIR/pid && sleep 100 && rmdir $TMPDIR/pid"  job = true }
-            step { random_faults = ["process_crash"]  for = "60s" }
-            expect { that = "alerts = 0" }
-            """
-        let outcome = try await run(text)
-        expect(outcome.output, contains: "unexpected exit of job")
     }
 
     @Test func step_canWaitForAnAlert() async throws {
