@@ -299,8 +299,8 @@ extension Limit {
             + "minutes.",
         .noticed(
             "A total or your own `command` is inconclusive if that time changes its result. A job that has not "
-                + "finished before that period is an error. If a check or a session expires in it, a failure that may "
-                + "depend on that is inconclusive",
+                + "finished before that period is an error. If it lets a check or a session of the setup expire early, "
+                + "a later failure is inconclusive. A warning names one that a running program has not renewed",
             [.programs, .healthChecks, .ttls],
             .failure
         )

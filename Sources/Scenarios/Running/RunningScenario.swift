@@ -50,9 +50,7 @@ package final class RunningScenario {
     private(set) var realAlerts: AlertSummary?
     private(set) var realRuleTimes = RuleTimes()
     private(set) var healthyPeriod: HealthyPeriod?
-    /// The time for which alerts have delayed the scenario; nil unless a check or a session has expired in it.
-    private(set) var delayWithExpiry: Duration?
-    private var delay: (start: Instant, expiries: ExpiryObserver)?
+    private(set) lazy var earlyExpiries = EarlyExpiries(in: self)
     /// These two observe the programs.
     private(set) var tracker: RequestTracker?
     private(set) var recorder: TimelineRecorder?
@@ -192,6 +190,8 @@ package final class RunningScenario {
 
     /// Gives the clients time for their first requests, which are not counted, and then starts the run.
     private func warmUp() {
+        earlyExpiries.endSetup()
+
         // A command may run with a paused clock, so it must not wait for a warm-up that nothing needs.
         let isNeeded = !hasCodeUnderTest || !scenario.loads.isEmpty || !scenario.given.isEmpty || !receivers.isEmpty
         let time = isNeeded ? timing.warmUpTime : .zero
@@ -225,7 +225,7 @@ package final class RunningScenario {
         guard let job = programs?.unfinishedJob else {
             guard let shift = programs?.scrapeShift, shift > .zero else { return startAlerts() }
 
-            observeDelay()
+            earlyExpiries.beginDelay()
             return after(shift) { [unowned self] in startAlerts() }
         }
         guard !timeline.hasActiveFaults, scenario.alertRules != nil || realPrometheus != nil else {
@@ -272,7 +272,7 @@ package final class RunningScenario {
     /// Returns the callback that ends the period, and goes on with the run.
     private func beginHealthyPeriod() -> () -> Void {
         let endsOfChecks = checks.map { $0.beginHealthyPeriod() }
-        observeDelay()
+        earlyExpiries.beginDelay()
         return { [weak self, start = testbed.now] in
             guard let self else { return }
 
@@ -282,19 +282,8 @@ package final class RunningScenario {
         }
     }
 
-    /// A TTL that the setup has chosen for the scenario can expire while alerts delay its start.
-    private func observeDelay() {
-        if delay == nil, !timeline.hasActiveFaults {
-            delay = (testbed.now, ExpiryObserver(of: Array(testbed.agents.indices), on: testbed))
-        }
-    }
-
     private func startCommand() {
-        if case (let start, var expiries)? = delay.take(), start < testbed.now {
-            expiries.sample()
-            delayWithExpiry = expiries.hasSeenExpiry ? testbed.now - start : nil
-        }
-
+        earlyExpiries.endDelay()
         guard let programs, let command = programs.command else { return begin() }
         programs.startCommand(command)
     }
@@ -674,7 +663,7 @@ package final class RunningScenario {
 
         judge()
         observer.onChange = {}
-        warnings += judgements.flatMap(\.warnings) + (programs?.warnings ?? [])
+        warnings += judgements.flatMap(\.warnings) + (programs?.warnings ?? []) + earlyExpiries.warnings
         if let conflict = catalogConflict(), !judgements.contains(where: { $0.remark == conflict }) {
             warn(conflict)
         }

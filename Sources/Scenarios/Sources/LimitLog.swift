@@ -29,12 +29,7 @@ struct LimitLog {
         }
         found += testbed.watchGaps.prefix(1).map { LimitEncounter(.watchHandlers, $0) }
         found += run.settingsWithoutEffect.map { [LimitEncounter(.settings, $0)] } ?? []
-        if let delay = run.delayWithExpiry {
-            let text =
-                "a check has failed, or a session has expired, in the \(delay.roughText) before the scenario "
-                + "in which the alerts got their data. If nothing renews a TTL, make it longer"
-            found.append(LimitEncounter(.healthyPeriod, text))
-        }
+        found += run.earlyExpiries.encounter.map { [$0] } ?? []
 
         encounters = found
         origin = run.startedAt
@@ -67,6 +62,9 @@ struct LimitLog {
 
             var gap = Gap(results, encounter)
             gap.margin = encounter.lostTime
+            if encounter.limit == .healthyPeriod, let start = period?.lowerBound, start > .zero {
+                gap.trial = start..<Window.never
+            }
             return gap
         case .obstacle, .noticed, .rejected, .harmless:
             return nil

@@ -156,29 +156,109 @@ extension AlertConditionTests {
         expectEqual(outcome.status, 0, "\(outcome)")
     }
 
+    private static let register = "curl -sfXPUT localhost:8500/v1/agent/service/register -d"
+    private static let createSession = "curl -sfXPUT localhost:8500/v1/session/create -d"
+    private static let isListed = #"expect { always = "instances of db = 1" }"#
+
+    private static func registerDatabase(ttl: String, _ more: String = #""Status":"passing""#) -> String {
+        #"\#(register) '{"Name":"db","Check":{"TTL":"\#(ttl)",\#(more)}}'"#
+    }
+
+    /// Runs a file that lasts for a minute, after a healthy period of six and a half.
+    private func runWithHistory(
+        _ blocks: String...,
+        command: String = "echo ready"
+    ) async throws
+        -> BuiltCommand.Outcome
+    {
+        let text = """
+            duration = "1m"
+            program "app" {
+              command = <<EOF
+            \(command); sleep 9999
+            EOF
+            }
+            step { put = "a" }
+
+            """
+        let rule = "{alert: A, expr: 'avg_over_time(up[5m]) == 0'}"
+        return try await run(text + (blocks + [Self.silence]).joined(separator: "\n"), rules: rule)
+    }
+
+    private func given(_ command: String) -> String { "given {\nrun = <<EOF\n\(command)\nEOF\n}" }
+
     @Test(
         .enabled(if: TestSystem.permitsTracing),
         arguments: [
-            ("agent/check/register", #"{"Name": "a", "TTL": "20s", "Status": "passing"}"#, true),
-            ("agent/check/register", #"{"Name": "a", "TTL": "2h", "Status": "passing"}"#, false),
-            ("session/create", #"{"TTL": "15s"}"#, true),
+            (registerDatabase(ttl: "2m"), isListed, #"the check "service:db" of"#),
+            // It only expires after the scenario has started.
+            (registerDatabase(ttl: "7m"), isListed, #"the check "service:db" of"#),
+            (
+                registerDatabase(ttl: "2m", #""Status":"passing","DeregisterCriticalServiceAfter":"1m""#), isListed,
+                #"the check "service:db" of"#
+            ),
+            (
+                registerDatabase(ttl: "1h", #""DeregisterCriticalServiceAfter":"2m""#)
+                    + "; curl -sfXPUT localhost:8500/v1/agent/check/fail/service:db",
+                #"expect { command = "curl -s localhost:8500/v1/agent/services | grep db" }"#,
+                #"the critical service "db" of"#
+            ),
+            (
+                #"\#(createSession) '{"TTL":"1m"}'"#,
+                #"expect { command = "curl -s localhost:8500/v1/session/list | grep TTL" }"#, "a session of"
+            ),
         ]
     )
-    func expiry_inTheHealthyPeriod_causesNoFailure(path: String, body: String, hasExpired: Bool) async throws {
-        let text = """
-            given {
-              run = <<EOF
-            curl -sfXPUT localhost:8500/v1/\(path) -d '\(body)'
-            EOF
-            }
-            program "app" { command = "echo ready; sleep 9999" }
-            step { put = "a" }
-            expect { command = "curl -s localhost:8500/v1/agent/checks localhost:8500/v1/session/list | grep -E 'passing|15s'" }
+    func expiry_ofTheSetup_causesNoFailure(setup: String, expectation: String, name: String) async throws {
+        let outcome = try await runWithHistory(given(setup), expectation)
+        expectEqual(outcome.status, 3, "\(outcome)")
+        expect(outcome.output, contains: name)
+    }
 
-            """
-        let outcome = try await run(text + Self.silence)
-        expectEqual(outcome.status, hasExpired ? 3 : 0, "\(outcome)")
-        expectEqual(outcome.output.contains("If nothing renews a TTL"), hasExpired, "\(outcome)")
+    @Test(.enabled(if: TestSystem.permitsTracing))
+    func expiry_ofAJobsCheck_causesNoFailure() async throws {
+        let job = "program \"setup\" {\njob = true\ncommand = <<EOF\n\(Self.registerDatabase(ttl: "2m"))\nEOF\n}"
+        let outcome = try await runWithHistory(job, Self.isListed)
+        expectEqual(outcome.status, 3, "\(outcome)")
+    }
+
+    @Test(.enabled(if: TestSystem.permitsTracing))
+    func expiry_ofAProgramsOwnCheck_fails() async throws {
+        let outcome = try await runWithHistory(Self.isListed, command: Self.registerDatabase(ttl: "30s"))
+        expectEqual(outcome.status, 2, "\(outcome)")
+        expect(outcome.output, contains: #"the check "service:db" of"#)
+    }
+
+    @Test(
+        .enabled(if: TestSystem.permitsTracing),
+        arguments: [
+            // The TTL outlasts the run, or only ends after the failure.
+            (registerDatabase(ttl: "2h"), "true"),
+            (registerDatabase(ttl: "7m"), "true"),
+            // A program renews it.
+            (
+                registerDatabase(ttl: "1m"),
+                "while curl -sfXPUT localhost:8500/v1/agent/check/pass/service:db; do sleep 20; done"
+            ),
+            // A program's own changes are no expiry.
+            ("true", "sleep 100; " + registerDatabase(ttl: "1h", #""Status":"warning""#)),
+            (
+                "true",
+                """
+                api=localhost:8500/v1
+                while sleep 10; do
+                  id=$(\(createSession) '{"TTL":"30s"}' | cut -d'"' -f4 | xargs)
+                  curl -sXPUT $api/kv/lock?acquire=$id; sleep 5; curl -sXPUT $api/session/destroy/$id
+                done
+                """
+            ),
+        ]
+    )
+    func expiry_hidesNoOtherFailure(setup: String, command: String) async throws {
+        let expectation = #"expect { at = "1s"  that = "instances of web = 1"  within = "1s" }"#
+        let web = #"given { register = "web"  instances = 2 }"#
+        let outcome = try await runWithHistory(given(setup), web, expectation, command: command)
+        expectEqual(outcome.status, 2, "\(outcome)")
     }
 
     @Test(.enabled(if: TestSystem.permitsTracing))
@@ -200,7 +280,7 @@ extension AlertConditionTests {
         write(text, Self.down)
         let outcome = try await BuiltCommand.run(["scenario", "run", folder.path + "/a.hcl", "-seeds", "4"])
         expectEqual(outcome.status, 3, "\(outcome)")
-        expect(outcome.output, contains: "If nothing renews a TTL")
+        expect(outcome.output, contains: "has expired early")
     }
 
     @Test(

@@ -289,6 +289,7 @@ extension LocalAgent {
         case .ttl:
             log(.warn, "Check missed TTL, is now critical", ["check": run.checkID])
             state.update(check: run.checkID, status: .critical, output: runner.expiredOutput, at: now)
+            emit(.expired(subject: "the check \(GoQuote.quote(run.checkID))", since: now - runner.type.ttl))
         case .alias:
             runAliasCheck(runner, at: now)
         default:

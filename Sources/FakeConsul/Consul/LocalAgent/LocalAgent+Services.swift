@@ -337,6 +337,7 @@ extension LocalAgent {
             }
 
             remove(service: serviceID)
+            emit(.expired(subject: "the critical service \(GoQuote.quote(serviceID))", since: since))
             log(
                 .info,
                 "deregistered service with critical health due to exceeding health check's"

@@ -11,6 +11,13 @@ extension Cluster {
 
     func invalidate(session id: String, on agent: Agent, _ server: Server) {
         guard links[agent.machine] == .running else { return }
+
+        if let onExpiry, let session = server.store.sessions[id], let ttl = session.ttlDuration {
+            let owner = agentsByNode[CatalogKey.of(session.node)]?.first {
+                agents[$0].identity.datacenter == agent.identity.datacenter
+            }
+            onExpiry(Expiry(subject: "a session", agent: owner, since: now - ttl * 2))
+        }
         server.pendingInvalidations += 1
         invalidate(session: id, on: agent, attempt: 1, since: now)
     }
