@@ -93,6 +93,36 @@ struct FakeConsulRealTimerTests {
         }
     }
 
+    /// The client may have a loop that begins with a real timer, and has sent nothing yet.
+    @Test(arguments: ["10m", "20s"], [true, false])
+    func limit_passesWithAWarning_ifAClientWithoutTheClockHasOnlyWatched(wait: String, clears: Bool) async throws {
+        try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
+            let watch = Task {
+                while true {
+                    _ = try await TestClient.status(of: "GET /v1/kv/a?index=999&wait=\(wait)", at: consul.address)
+                }
+            }
+            defer { watch.cancel() }
+            try await consul.wait(for: .blockedQueries(1), within: .unlimited)
+            await expectNil(consul.check(.all, .atMost(50)).warning)
+            if clears {
+                try await consul.advance(by: .seconds(60))
+                try await consul.journal.clear()
+                await expectNil(consul.check(.all, .exactly(0)).warning)
+            }
+
+            try await consul.advance(by: .seconds(300))
+            for match in [JournalMatch.all, JournalMatch(.put("/v1/kv/beat"))] {
+                let isAll = match == .all
+                let result = await consul.check(match, isAll && (!clears || wait == "20s") ? .atMost(50) : .exactly(0))
+                expect(result.isPass, "\(result)")
+                expect(result.warning ?? "", hasPrefix: "the clock skipped 5m0s, and no code uses consul.clock")
+            }
+            await expectNil(consul.check(JournalMatch(.get("/v1/kv/a")), .atMost(50)).warning)
+            await expectNil(consul.check(.all, .atMost(50), countsSkippedTime: false).warning)
+        }
+    }
+
     @Test func limitOnIndexes_ignoresAClientThatOnlyWrites() async throws {
         try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
             _ = try await TestClient.status(of: "PUT /v1/kv/a", at: consul.address)

@@ -151,6 +151,8 @@ final class ClientPauses {
     private var lacksReaction = false
     /// The pause of such a client.
     private var sleeperPause: Pause?
+    /// The time since the first request of any client.
+    private var activity: Pause?
     private var pauseCount = 0
     /// The number of the newest sleep that has ended.
     private var lastWokenSleep = 0
@@ -182,6 +184,7 @@ final class ClientPauses {
 
     func recordStart(of request: JournalRecord) {
         lacksReaction = false
+        activity = activity ?? Pause(start: request.at, skippedBefore: skippedTime, isBesideClock: false)
         // With more series than that, the journal has dropped requests, which is a gap of its own.
         guard let series = series(of: request, mayAdd: series.count < Journal.defaultCapacity) else { return }
 
@@ -361,6 +364,7 @@ final class ClientPauses {
             series.wait = series.wait.map(restart)
             series.firstRequests.pause = series.firstRequests.pause.map(restart)
         }
+        activity = activity.map(restart)
         sleeperPause = nil
     }
 
@@ -495,6 +499,22 @@ final class ClientPauses {
 
         return "\(series.name) was sent \(first.count) times without a wake-up, which may be too often for the clients "
             + "on consul.clock. If another client waits for a real timer, it has missed \(time)"
+    }
+
+    /// Describes the time that the clock has skipped beside a watch, if no code uses the clock; nil if there is none.
+    ///
+    /// The watch has missed nothing, but its client may have a loop that begins with a real timer.
+    ///
+    /// - Parameter path: the only path that matters; nil for any.
+    func skippedBesideWatch(since: Instant?, until: Instant?, for path: String?) -> String? {
+        let watches = newestFirst.filter { $0.openWatchCount > 0 }
+        guard areAllTimersReal, let watch = watches.first, !watches.contains(where: { $0.request.path == path }),
+            let time = activity.flatMap(skippedRange).flatMap({ Self.length(of: $0, since: since, until: until) })
+        else { return nil }
+
+        let circumstance = areClientsRemote ? "" : ", and no code uses consul.clock"
+        return "the clock skipped \(time)\(circumstance). If the client that watches \(watch.request.path) also waits "
+            + "for a real timer, it has missed this time"
     }
 
     /// Returns true if some code has seen the skipped time, as a cache does when it checks the age of an entry.

@@ -58,7 +58,8 @@ extension JournalReader {
                 warning = warning ?? journal.pauses.skippedAfterWakeUp
             }
 
-            if let (reason, isDecisive) = presumedEnd(in: senders) {
+            let doubt = presumedEnd(in: senders) ?? skippedBesideWatch(for: check)
+            if let (reason, isDecisive) = doubt {
                 if isDecisive {
                     pause = pause ?? reason
                 } else if isTooFew {
@@ -216,6 +217,15 @@ extension JournalReader {
         journal.pauses.presumedEnd(since: match.since, until: match.until) {
             JournalMatch(match.request).matches($0, agent: name(of: $0.agent))
         }
+    }
+
+    /// Returns nil if the check is only about blocking queries, or about the path of a watch.
+    private func skippedBesideWatch(for check: JournalCheck) -> (reason: String, isDecisive: Bool)? {
+        if case .noIndexOlderThan = check.expectation { return nil }
+
+        let match = check.match
+        let path: String? = if case .exact(let path)? = match.request.path { path } else { nil }
+        return journal.pauses.skippedBesideWatch(since: match.since, until: match.until, for: path).map { ($0, false) }
     }
 
     /// Returns the closed ports at which requests may have been missed, by whether a client is known to use them.
