@@ -299,10 +299,9 @@ extension Limit {
             + "minutes.",
         .noticed(
             "A total or your own `command` is inconclusive if that time changes its result. A job that has not "
-                + "finished before that period is an error. If it lets a check or a session of the setup expire early, "
-                + "a later failure is inconclusive. A warning names one that a running program has not renewed",
-            [.programs, .healthChecks, .ttls],
-            .failure
+                + "finished before that period is an error. If a check, a lock or a token of the setup expires early, "
+                + "later results are inconclusive. If a running program has not renewed its own, a failure counts, and "
+                + "a warning names it"
         )
     )
     package static let realProcessIDs = Limit(

@@ -470,7 +470,14 @@ final class ProgramSet {
         let advice = exit.status == 0 ? "; if it ends by itself, set job = true" + ofDaemons : ""
         if run.isWarmingUp, couldNotStart || !run.timeline.hasActiveFaults && !program.isJob {
             let location = scenario.location(of: program, field: "command")
-            run.abort(because: "\(location)\(replica.name) could not start: it \(exit.summary)\(advice)")
+            let problem = run.earlyExpiries.currentDelay.map { time in
+                let text =
+                    "\(exit.summary) before the scenario, while the alerts get their data, which has taken "
+                    + "\(time.roughText) so far. If it waits for a step, let it wait longer\(advice)"
+                return LimitEncounter(.healthyPeriod, text).text
+            }
+            let reason = problem ?? "could not start: it \(exit.summary)\(advice)"
+            run.abort(because: "\(location)\(replica.name) \(reason)")
         } else if run.convergedAt != nil, !run.isOver {
             // The run only goes on for another expectation.
             run.warn("after the end of the scenario, \(replica.name) \(exit.summary)")

@@ -163,7 +163,10 @@ final class ControlRuns: Sendable {
             check.pages.first { page in page.until >= start && !own.contains { $0.at == page.at } } ?? check.pages.last
         let mayBeHeartbeat =
             page?.isOpaque == true && run.scenario.receivers.contains { $0.name == page?.receiver && $0.pages }
-        let advice = mayBeHeartbeat ? "; if that is a heartbeat, give its receiver pages = false" : ""
+        let mayBeOfSetup = !run.scenario.given.isEmpty && page.map { $0.at < run.startedAt } == true
+        let advice =
+            (mayBeHeartbeat ? "; if that is a heartbeat, give its receiver pages = false" : "")
+            + (mayBeOfSetup ? "; if a given block causes it, make that a step" : "")
         let reason = "\(page?.text ?? "the page") also comes in \(name)\(advice)"
         result = Judgement(.failed(reason), at: result.failedAt ?? end)
         result.remark = reason

@@ -220,17 +220,16 @@ package final class RunningScenario {
         }
     }
 
-    /// A job must meet the steps at its usual time, so nothing may delay the scenario while one is at work.
+    /// A job and a fault of the setup must meet the steps at their usual time, so nothing may delay the scenario then.
     private func waitForScrapePhase() {
+        guard !timeline.hasActiveFaults else { return startAlerts() }
         guard let job = programs?.unfinishedJob else {
             guard let shift = programs?.scrapeShift, shift > .zero else { return startAlerts() }
 
             earlyExpiries.beginDelay()
             return after(shift) { [unowned self] in startAlerts() }
         }
-        guard !timeline.hasActiveFaults, scenario.alertRules != nil || realPrometheus != nil else {
-            return startAlerts()
-        }
+        guard scenario.alertRules != nil || realPrometheus != nil else { return startAlerts() }
 
         let text =
             "\(job), so it could miss the steps while the alerts get their data. If it sets something up, run it in a "
@@ -663,7 +662,12 @@ package final class RunningScenario {
 
         judge()
         observer.onChange = {}
-        warnings += judgements.flatMap(\.warnings) + (programs?.warnings ?? []) + earlyExpiries.warnings
+        warnings += judgements.flatMap(\.warnings) + (programs?.warnings ?? [])
+        if let warning = earlyExpiries.warning,
+            problem != nil || !findings.isEmpty || !judgements.allSatisfy(\.verdict.isPass)
+        {
+            warn(warning)
+        }
         if let conflict = catalogConflict(), !judgements.contains(where: { $0.remark == conflict }) {
             warn(conflict)
         }

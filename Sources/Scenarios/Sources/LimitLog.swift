@@ -44,6 +44,12 @@ struct LimitLog {
     private func gap(of encounter: LimitEncounter, for inputs: Limit.Inputs, in window: Window) -> Gap? {
         let period = encounter.period.map { ($0.lowerBound - origin)...($0.upperBound - origin) }
         switch encounter.limit.answer {
+        case .noticed where encounter.limit == .healthyPeriod:
+            // Any series can depend on the setup, but only from the expiry on.
+            let start = period?.lowerBound ?? .zero
+            var gap = Gap(.all, encounter)
+            gap.trial = start > .zero ? start..<Window.never : nil
+            return start <= .zero || start < window.end ? gap : nil
         case .obstacle where inputs.contains(.programs):
             let start = period?.lowerBound ?? .zero
             var gap = Gap(.failure, encounter)
@@ -62,9 +68,6 @@ struct LimitLog {
 
             var gap = Gap(results, encounter)
             gap.margin = encounter.lostTime
-            if encounter.limit == .healthyPeriod, let start = period?.lowerBound, start > .zero {
-                gap.trial = start..<Window.never
-            }
             return gap
         case .obstacle, .noticed, .rejected, .harmless:
             return nil
@@ -75,7 +78,8 @@ struct LimitLog {
     func qualify(_ judgement: Judgement, dependingOn inputs: Limit.Inputs) -> Judgement {
         var judgement = judgement
         let gaps = gaps(for: inputs, in: Window(start: .zero)).filter { gap in
-            gap.margin == nil && gap.trial.map { trial in judgement.failedAt.map(trial.contains) == true } ?? true
+            gap.margin == nil
+                && gap.trial.map { judgement.failedAt.map($0.contains) ?? judgement.verdict.isPass } ?? true
         }
         judgement.apply(gaps)
         return judgement

@@ -158,10 +158,18 @@ extension AlertConditionTests {
 
     private static let register = "curl -sfXPUT localhost:8500/v1/agent/service/register -d"
     private static let createSession = "curl -sfXPUT localhost:8500/v1/session/create -d"
+    private static let isLocked = "curl -s localhost:8500/v1/kv/jobs | grep Session"
     private static let isListed = #"expect { always = "instances of db = 1" }"#
 
     private static func registerDatabase(ttl: String, _ more: String = #""Status":"passing""#) -> String {
         #"\#(register) '{"Name":"db","Check":{"TTL":"\#(ttl)",\#(more)}}'"#
+    }
+
+    private static func lock(ttl: String) -> String {
+        #"""
+        id=$(\#(createSession) '{"TTL":"\#(ttl)"}' | grep -oE '[0-9a-f-]{36}')
+        curl -sfXPUT localhost:8500/v1/kv/jobs?acquire=$id
+        """#
     }
 
     /// Runs a file that lasts for a minute, after a healthy period of six and a half.
@@ -203,13 +211,17 @@ extension AlertConditionTests {
                 #"expect { command = "curl -s localhost:8500/v1/agent/services | grep db" }"#,
                 #"the critical service "db" of"#
             ),
+            (lock(ttl: "1m"), #"expect { command = "\#(isLocked)" }"#, #"the lock on "jobs" of"#),
+            // These would pass.
+            (lock(ttl: "1m"), #"expect { command = "! \#(isLocked)" }"#, #"the lock on "jobs" of"#),
             (
-                #"\#(createSession) '{"TTL":"1m"}'"#,
-                #"expect { command = "curl -s localhost:8500/v1/session/list | grep TTL" }"#, "a session of"
+                registerDatabase(ttl: "7m"),
+                #"expect { command = "curl -s localhost:8500/v1/agent/checks | grep TTL.exp" }"#,
+                #"the check "service:db" of"#
             ),
         ]
     )
-    func expiry_ofTheSetup_causesNoFailure(setup: String, expectation: String, name: String) async throws {
+    func expiry_ofTheSetup_decidesNothing(setup: String, expectation: String, name: String) async throws {
         let outcome = try await runWithHistory(given(setup), expectation)
         expectEqual(outcome.status, 3, "\(outcome)")
         expect(outcome.output, contains: name)
@@ -220,6 +232,52 @@ extension AlertConditionTests {
         let job = "program \"setup\" {\njob = true\ncommand = <<EOF\n\(Self.registerDatabase(ttl: "2m"))\nEOF\n}"
         let outcome = try await runWithHistory(job, Self.isListed)
         expectEqual(outcome.status, 3, "\(outcome)")
+    }
+
+    @Test(.enabled(if: TestSystem.permitsTracing))
+    func expiry_ofAToken_causesNoFailure() async throws {
+        let secret = "11111111-1111-1111-1111-111111111111"
+        let token = #"{ SecretID = "\#(secret)"  ExpirationTTL = "5m"  Policies = [{ Name = "global-management" }] }"#
+        let outcome = try await runWithHistory(
+            #"config { acl { enabled = true  default_policy = "allow"  tokens { initial_management = "root" } } }"#,
+            #"token = "root"  given { request = "PUT /v1/acl/token"  body = \#(token) }"#,
+            #"load "w" { writers = 1  keys = "w/"  token = "\#(secret)" } expect { that = "errors of w = 0" }"#
+        )
+        expectEqual(outcome.status, 3, "\(outcome)")
+        expect(outcome.output, contains: "an ACL token has expired early")
+    }
+
+    @Test(.enabled(if: TestSystem.permitsTracing))
+    func expiry_ofAServiceThatWaitsForAStep_causesNoFailure() async throws {
+        let check = #"{"TCP":"localhost:8123","Interval":"5s","DeregisterCriticalServiceAfter":"3m"}"#
+        let outcome = try await runWithHistory(
+            #"expect { command = "curl -s localhost:8500/v1/catalog/services | grep db" }"#,
+            command: #"\#(Self.register) '{"Name":"db","Check":\#(check)}'"#
+        )
+        expectEqual(outcome.status, 3, "\(outcome)")
+    }
+
+    @Test(.enabled(if: TestSystem.permitsTracing))
+    func exit_inTheHealthyPeriod_namesIt() async throws {
+        let outcome = try await runWithHistory(command: "sleep 200; exit 1")
+        expectEqual(outcome.status, 1, "\(outcome)")
+        expect(outcome.errors, contains: "(limit: healthy period)")
+    }
+
+    /// The seed would otherwise move the steps to another moment between two scrapes, by which the fault has ended.
+    @Test(.enabled(if: TestSystem.permitsTracing))
+    func setup_keepsItsFault_besideAReceiver() async throws {
+        let text = """
+            given { crash = "s2"  for = "20s" }
+            receiver "pager" {}
+            step { run = "! curl -sf s2:8500/v1/status/leader" }
+            expect { never = "calls of pager > 0" }
+            duration = "2s"
+
+            """
+        write(text + Self.app, Self.down)
+        let outcome = try await BuiltCommand.run(["scenario", "run", folder.path + "/a.hcl", "-seed", "3"])
+        expectEqual(outcome.status, 0, "\(outcome)")
     }
 
     @Test(.enabled(if: TestSystem.permitsTracing))
@@ -235,6 +293,9 @@ extension AlertConditionTests {
             // The TTL outlasts the run, or only ends after the failure.
             (registerDatabase(ttl: "2h"), "true"),
             (registerDatabase(ttl: "7m"), "true"),
+            // The expiry changes nothing.
+            (#"\#(createSession) '{"TTL":"30s"}'"#, "true"),
+            (registerDatabase(ttl: "30s", #""Status":"critical""#), "true"),
             // A program renews it.
             (
                 registerDatabase(ttl: "1m"),
@@ -247,8 +308,8 @@ extension AlertConditionTests {
                 """
                 api=localhost:8500/v1
                 while sleep 10; do
-                  id=$(\(createSession) '{"TTL":"30s"}' | cut -d'"' -f4 | xargs)
-                  curl -sXPUT $api/kv/lock?acquire=$id; sleep 5; curl -sXPUT $api/session/destroy/$id
+                  id=$(\(createSession) '{"TTL":"30s"}' | grep -oE '[0-9a-f-]{36}')
+                  curl -sfXPUT $api/kv/lock?acquire=$id && sleep 5 && curl -sfXPUT $api/session/destroy/$id || exit
                 done
                 """
             ),

@@ -288,8 +288,10 @@ extension LocalAgent {
         switch runner.kind {
         case .ttl:
             log(.warn, "Check missed TTL, is now critical", ["check": run.checkID])
+            if state.check(run.checkID)?.status != .critical {
+                emit(.expired(.check(id: run.checkID), since: now - runner.type.ttl))
+            }
             state.update(check: run.checkID, status: .critical, output: runner.expiredOutput, at: now)
-            emit(.expired(subject: "the check \(GoQuote.quote(run.checkID))", since: now - runner.type.ttl))
         case .alias:
             runAliasCheck(runner, at: now)
         default:

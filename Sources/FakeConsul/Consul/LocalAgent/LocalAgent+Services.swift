@@ -336,8 +336,13 @@ extension LocalAgent {
                 continue
             }
 
+            if let runner = runners[id, .ttl], entry.check.map(runner.hasExpired) == true {
+                emit(.expired(.check(id: id), since: since - runner.type.ttl))
+            } else {
+                emit(.expired(.service(id: serviceID), since: since))
+            }
+
             remove(service: serviceID)
-            emit(.expired(subject: "the critical service \(GoQuote.quote(serviceID))", since: since))
             log(
                 .info,
                 "deregistered service with critical health due to exceeding health check's"

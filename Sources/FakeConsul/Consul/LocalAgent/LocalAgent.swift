@@ -212,7 +212,7 @@ indirect enum LocalEffect: Sendable {
     /// Wake the blocking queries on the agent's services, and those on this service if there is one.
     case touch(service: String?)
     /// A check or a service has run out of time. See `Expiry`.
-    case expired(subject: String, since: Instant)
+    case expired(Expiry.Subject, since: Instant)
     case log(LogLevel, AgentLog.Line)
     case file(LocalFile)
 }

@@ -10,7 +10,7 @@ package final class ChangeObserver {
     package var onChange: () -> Void = {}
     /// Called when one of an agent's watches calls its handler, or fails.
     package var onWatchEvent: (_ agent: Int, _ text: String) -> Void = { _, _ in }
-    /// Called when a session, a TTL check or a critical service runs out of time.
+    /// Called when a session, a check, a service or a token runs out of time.
     package var onExpiry: (Expiry) -> Void = { _ in }
     /// The data changes that trigger `onChange`. Changes of processes and leaders always do.
     package var watchedData = WatchedData.all

@@ -16,7 +16,8 @@ extension Cluster {
             let owner = agentsByNode[CatalogKey.of(session.node)]?.first {
                 agents[$0].identity.datacenter == agent.identity.datacenter
             }
-            onExpiry(Expiry(subject: "a session", agent: owner, since: now - ttl * 2))
+            let key = server.store.kv.keys(heldBy: id).first
+            onExpiry(Expiry(subject: .session(key: key?.text), agent: owner, since: now - ttl * 2))
         }
         server.pendingInvalidations += 1
         invalidate(session: id, on: agent, attempt: 1, since: now)
