@@ -174,16 +174,15 @@ def check_slow_rules_in_real_prometheus():
         expect(is_right, f"{rule} in {outage}", row)
 
 
-def check_job_beside_real_prometheus():
+def check_rejection_beside_real_prometheus(block, message):
     with copy_of_examples() as folder:
         file = folder / "pipeline/monitor.hcl"
-        job = 'program "batch" { command = "sleep 90"  job = true }'
-        file.write_text(f'{file.read_text()}\n{job}\nstep {{ crash = "s2" }}\n')
+        file.write_text(f'{file.read_text()}\n{block}\nstep {{ crash = "s2" }}\n')
         result = subprocess.run(
             [BINARY, "scenario", "run", file, "-seed=1"], text=True, capture_output=True
         )
-    if result.returncode != 1 or "could miss the steps" not in result.stderr:
-        problems.append(f"a job beside Prometheus was not rejected: {result}")
+    if result.returncode != 1 or message not in result.stderr:
+        problems.append(f"{block} was not rejected beside Prometheus: {result}")
 
 
 def write_rules(folder, rules):
@@ -206,7 +205,10 @@ if not tracing.is_permitted():
 check_examples()
 check_report_of_real_prometheus()
 check_slow_rules_in_real_prometheus()
-check_job_beside_real_prometheus()
+check_rejection_beside_real_prometheus(
+    'program "batch" { command = "sleep 90"  job = true }', "could miss the steps"
+)
+check_rejection_beside_real_prometheus('given { crash = "s3" }', "leaves it no history")
 for path, missed in list(MISSES.items())[: None if IS_COMPLETE else 1]:
     check_agreement(ROOT / path, missed)
 sys.exit("\n".join(problems) or None)

@@ -9,20 +9,30 @@ import FakeConsul
 final class EarlyExpiries {
     private unowned let run: RunningScenario
     private var setupEnd = Instant.latest
+    /// The writes of the jobs. They have all finished before the delay, so they are part of the setup.
+    private var writesOfJobs: [(agent: String, time: ClosedRange<Instant>)] = []
     private var delayStart: Instant?
     /// Nil until the delay has ended.
     private var delay: Duration?
     /// The first expiry that can decide a result, and the first other one.
-    private var decisive: (name: String, at: Instant)?
+    private var decisive: (name: String, advice: String, at: Instant)?
     private var other: String?
 
     init(in run: RunningScenario) {
         self.run = run
     }
 
-    /// Call it after the last `given` block.
+    /// Call it before the programs start.
     func endSetup() {
         setupEnd = run.testbed.now
+    }
+
+    /// Call it when a request of a job has its response.
+    func recordResponse(toJob request: JournalEntry) {
+        guard delayStart == nil, !run.hasBegun, request.method != "GET" else { return }
+
+        let now = run.testbed.now
+        writesOfJobs.append((request.agent, now - (request.duration ?? .zero)...now))
     }
 
     /// Only the first call counts.
@@ -43,30 +53,24 @@ final class EarlyExpiries {
     private func record(_ expiry: Expiry) {
         guard let delayStart, expiry.since <= delayStart, delay != .zero, !run.isOver else { return }
 
-        let name = expiry.subject.name + (expiry.agent.map { " of " + run.testbed.agents[$0].name } ?? "")
-        if canDecide(expiry) {
-            decisive = decisive ?? (name, run.testbed.now)
-        } else {
+        let agent = expiry.agent.map { run.testbed.agents[$0].name }
+        let name = expiry.subject.name + (agent.map { " of " + $0 } ?? "")
+        if canDecide(expiry, at: agent) {
+            decisive = decisive ?? (name, expiry.subject.advice, run.testbed.now)
+        } else if run.timeline.faults.isEmpty {
             other = other ?? name
         }
     }
 
-    private func canDecide(_ expiry: Expiry) -> Bool {
+    private func canDecide(_ expiry: Expiry, at agent: String?) -> Bool {
         switch expiry.subject {
         // Many clients release their lock, and abandon its session.
         case .session(key: nil): false
         // Its program may wait for a step.
         case .service: true
-        case .session, .check, .token: expiry.since <= setupEnd || mayBelongToJob(expiry)
-        }
-    }
-
-    /// All jobs have finished before the delay, so they are part of the setup.
-    private func mayBelongToJob(_ expiry: Expiry) -> Bool {
-        guard let programs = run.programs else { return false }
-
-        return programs.replicas.indices.filter(programs.hasFinished).map { programs.replicas[$0] }.contains { job in
-            (expiry.agent ?? job.agent) == job.agent && job.lastExit.map { expiry.since <= $0.at } == true
+        case .session, .check, .token:
+            expiry.since < setupEnd
+                || writesOfJobs.contains { (agent ?? $0.agent) == $0.agent && $0.time.contains(expiry.since) }
         }
     }
 
@@ -75,8 +79,7 @@ final class EarlyExpiries {
 
         let text =
             "\(decisive.name) has expired early, because the alerts got their data for \(delay.roughText) between the "
-            + "setup and the scenario. Create it in a step, or give it more time. If a program should renew it, check "
-            + "why it hasn't"
+            + "setup and the scenario. \(decisive.advice)"
         return LimitEncounter(.healthyPeriod, text, at: decisive.at)
     }
 
@@ -99,5 +102,12 @@ extension Expiry.Subject {
         case .service(let id): "the critical service " + GoQuote.quote(id)
         case .token: "an ACL token"
         }
+    }
+
+    fileprivate var advice: String {
+        if case .service = self {
+            return "Its check never passed in that time. If that is intended, let Consul deregister it later"
+        }
+        return "Create it in a step, or give it more time. If a program should renew it, check why it hasn't"
     }
 }

@@ -190,8 +190,6 @@ package final class RunningScenario {
 
     /// Gives the clients time for their first requests, which are not counted, and then starts the run.
     private func warmUp() {
-        earlyExpiries.endSetup()
-
         // A command may run with a paused clock, so it must not wait for a warm-up that nothing needs.
         let isNeeded = !hasCodeUnderTest || !scenario.loads.isEmpty || !scenario.given.isEmpty || !receivers.isEmpty
         let time = isNeeded ? timing.warmUpTime : .zero
@@ -204,6 +202,7 @@ package final class RunningScenario {
             for receiver in receivers {
                 receiver.isCounting = true
             }
+            earlyExpiries.endSetup()
             hasCodeUnderTest ? startCodeUnderTest() : startAlerts()
         }
     }
@@ -220,9 +219,12 @@ package final class RunningScenario {
         }
     }
 
+    /// True if a fault is active, or if the setup has injected one, whose effects may last.
+    private var hasFaults: Bool { timeline.hasActiveFaults || scenario.given.contains(where: \.action.isFault) }
+
     /// A job and a fault of the setup must meet the steps at their usual time, so nothing may delay the scenario then.
     private func waitForScrapePhase() {
-        guard !timeline.hasActiveFaults else { return startAlerts() }
+        guard !hasFaults else { return startAlerts() }
         guard let job = programs?.unfinishedJob else {
             guard let shift = programs?.scrapeShift, shift > .zero else { return startAlerts() }
 
@@ -250,7 +252,7 @@ package final class RunningScenario {
         do {
             alerts = AlertMonitor(try rules.makeEvaluator(for: scenario, on: testbed), in: self)
             alerts?.evaluator.start(
-                hasFaults: { [weak self] in self?.timeline.hasActiveFaults ?? true },
+                hasFaults: { [weak self] in self?.hasFaults ?? true },
                 then: beginHealthyPeriod()
             )
         } catch {
@@ -263,8 +265,15 @@ package final class RunningScenario {
         guard let inspector = scenario.prometheusInspector, let server = realPrometheus else { return startCommand() }
 
         inspector.readRuleTimes(of: server) { [self] times in
+            guard !hasFaults || times.history == .zero else {
+                let text =
+                    "a rule of Prometheus reads the last \(GoDuration.format(times.history)), but a fault in a given "
+                    + "block leaves it no history; inject the fault in a step"
+                return abort(because: LimitEncounter(.healthyPeriod, text).text)
+            }
+
             realRuleTimes = times
-            after(timeline.hasActiveFaults ? .zero : times.history, beginHealthyPeriod())
+            after(times.history, beginHealthyPeriod())
         }
     }
 

@@ -90,6 +90,9 @@ final class RequestTracker {
         }
 
         run.programs?.replicas[sender].record(request)
+        if run.programs?.programs[sender].isJob == true {
+            run.earlyExpiries.recordResponse(toJob: request)
+        }
         recordArrivals()
         // A client may also cancel a query that it no longer needs.
         let isError = request.hasFailed && (request.isError || request.isAffected)

@@ -294,7 +294,15 @@ final class RuleEvaluator: AlertEvaluator {
 
         let ofJobs = alert.inputs.jobs.compactMap { log.gap(inJob: $0.name) }
         let ofSite = mismatch(of: alert).flatMap { $0.isAboutSite ? $0.reason : nil }
-        return alert.inputs.simulationGaps.first ?? ofJobs.first ?? ofSite ?? unrealisticInput(of: alert)
+        return alert.inputs.simulationGaps.first ?? ofJobs.first ?? ofSite ?? missingHistory(of: alert)
+            ?? unrealisticInput(of: alert)
+    }
+
+    private func missingHistory(of alert: LoadedRules.Alert) -> String? {
+        guard !startedHealthy, alert.inputs.history > .zero else { return nil }
+
+        return "it reads the last \(brief(alert.inputs.history)), but a fault in a given block leaves it no history; "
+            + "inject the fault in a step"
     }
 
     private func mismatch(of alert: LoadedRules.Alert) -> RuleInputs.Mismatch? {

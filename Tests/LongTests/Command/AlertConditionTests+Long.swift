@@ -227,11 +227,63 @@ extension AlertConditionTests {
         expect(outcome.output, contains: name)
     }
 
-    @Test(.enabled(if: TestSystem.permitsTracing))
-    func expiry_ofAJobsCheck_causesNoFailure() async throws {
-        let job = "program \"setup\" {\njob = true\ncommand = <<EOF\n\(Self.registerDatabase(ttl: "2m"))\nEOF\n}"
+    @Test(.enabled(if: TestSystem.permitsTracing), arguments: ["localhost", "s3"])
+    func expiry_ofAJobsCheck_causesNoFailure(host: String) async throws {
+        let command = Self.registerDatabase(ttl: "2m").replacing("localhost", with: host)
+        let job = "program \"setup\" {\njob = true\ncommand = <<EOF\n\(command)\nEOF\n}"
         let outcome = try await runWithHistory(job, Self.isListed)
         expectEqual(outcome.status, 3, "\(outcome)")
+    }
+
+    @Test(
+        .enabled(if: TestSystem.permitsTracing),
+        arguments: [
+            #"""
+            program "db" {
+              command = "sleep 9999"
+              service { name = "db"  check { ttl = "1m"  status = "passing" } }
+            }
+            """#,
+            """
+            program "db" {
+              agent = "s3"
+              command = <<EOF
+            \(registerDatabase(ttl: "1m")); sleep 9999
+            EOF
+            }
+            program "job" { agent = "s3"  job = true  command = "sleep 1; curl -sXPUT \(web)" }
+            """,
+        ]
+    )
+    func expiry_isNotBlamedOnTheSetup(programs: String) async throws {
+        let outcome = try await runWithHistory(programs, Self.isListed)
+        expectEqual(outcome.status, 2, "\(outcome)")
+    }
+
+    @Test func setup_keepsTheAftermathOfAShortFault() async throws {
+        let outcome = try await run(
+            """
+            clients = 1
+            given { restart = "servers" }
+            load "w" { writers = 1  keys = "w/" }
+            duration = "30s"
+            expect { that = "slowest of w < 1s" }
+
+            """ + Self.silence
+        )
+        expect(outcome.output, contains: "s: slowest of w < 1s")
+    }
+
+    @Test(arguments: [#"during = "loss"  that = "pages >= 1"  within = "90s""#, #"never = "pages > 0""#])
+    func setup_withAFault_leavesARangeUntested(expectation: String) async throws {
+        let scenario = """
+            given { slow = "s3"  latency = "5ms" }
+            step "loss" { at = "10s"  crash = "s2"  for = "90s" }
+            expect { \(expectation) }
+            """
+        let outcome = try await run(scenario, rules: "{alert: A, expr: 'avg_over_time(up[10m]) < 0.8'}")
+        expectEqual(outcome.status, 3, "\(outcome)")
+        expect(outcome.output, contains: "inject the fault in a step")
     }
 
     @Test(.enabled(if: TestSystem.permitsTracing))
