@@ -301,7 +301,8 @@ extension Limit {
             "A total or your own `command` is inconclusive if that time changes its result. A job that has not "
                 + "finished before that period is an error. If a check, a lock or a token of the setup expires early, "
                 + "later results are inconclusive. If a running program has not renewed its own, a failure counts, and "
-                + "a warning names it"
+                + "a warning names it. A page is inconclusive if a failing check of the setup can have caused it. A "
+                + "warning names a step whose condition has become true in that period"
         )
     )
     package static let realProcessIDs = Limit(

@@ -470,7 +470,7 @@ final class ProgramSet {
         let advice = exit.status == 0 ? "; if it ends by itself, set job = true" + ofDaemons : ""
         if run.isWarmingUp, couldNotStart || !run.timeline.hasActiveFaults && !program.isJob {
             let location = scenario.location(of: program, field: "command")
-            let problem = run.earlyExpiries.currentDelay.map { time in
+            let problem = run.alertDelay.elapsed.map { time in
                 let text =
                     "\(exit.summary) before the scenario, while the alerts get their data, which has taken "
                     + "\(time.roughText) so far. If it waits for a step, let it wait longer\(advice)"

@@ -261,7 +261,8 @@ final class ExpectationCheck {
             gapsOfMissingPage: gaps(of: source, for: expected.expectation, in: window, LimitLog(run)).filter {
                 $0.results.contains(.failureOfLowerLimit) && $0.effect == .inconclusive
             },
-            otherCause: run.programs?.encounters.first { $0.limit == .outsideServer }?.text,
+            otherCause: run.programs?.encounters.first { $0.limit == .outsideServer }?.text
+                ?? run.alertDelay.causeOfPages,
             pages: source.pages
         )
     }

@@ -50,7 +50,7 @@ package final class RunningScenario {
     private(set) var realAlerts: AlertSummary?
     private(set) var realRuleTimes = RuleTimes()
     private(set) var healthyPeriod: HealthyPeriod?
-    private(set) lazy var earlyExpiries = EarlyExpiries(in: self)
+    private(set) lazy var alertDelay = AlertDelay(in: self)
     /// These two observe the programs.
     private(set) var tracker: RequestTracker?
     private(set) var recorder: TimelineRecorder?
@@ -202,7 +202,7 @@ package final class RunningScenario {
             for receiver in receivers {
                 receiver.isCounting = true
             }
-            earlyExpiries.endSetup()
+            alertDelay.endSetup()
             hasCodeUnderTest ? startCodeUnderTest() : startAlerts()
         }
     }
@@ -228,7 +228,7 @@ package final class RunningScenario {
         guard let job = programs?.unfinishedJob else {
             guard let shift = programs?.scrapeShift, shift > .zero else { return startAlerts() }
 
-            earlyExpiries.beginDelay()
+            alertDelay.begin()
             return after(shift) { [unowned self] in startAlerts() }
         }
         guard scenario.alertRules != nil || realPrometheus != nil else { return startAlerts() }
@@ -280,7 +280,7 @@ package final class RunningScenario {
     /// Returns the callback that ends the period, and goes on with the run.
     private func beginHealthyPeriod() -> () -> Void {
         let endsOfChecks = checks.map { $0.beginHealthyPeriod() }
-        earlyExpiries.beginDelay()
+        alertDelay.begin()
         return { [weak self, start = testbed.now] in
             guard let self else { return }
 
@@ -291,7 +291,7 @@ package final class RunningScenario {
     }
 
     private func startCommand() {
-        earlyExpiries.endDelay()
+        alertDelay.end()
         guard let programs, let command = programs.command else { return begin() }
         programs.startCommand(command)
     }
@@ -672,7 +672,7 @@ package final class RunningScenario {
         judge()
         observer.onChange = {}
         warnings += judgements.flatMap(\.warnings) + (programs?.warnings ?? [])
-        if let warning = earlyExpiries.warning,
+        if let warning = alertDelay.warning,
             problem != nil || !findings.isEmpty || !judgements.allSatisfy(\.verdict.isPass)
         {
             warn(warning)

@@ -26,7 +26,8 @@ package protocol AlertEvaluator: AnyObject {
 
     /// Starts to scrape, and continues when the scenario can begin.
     ///
-    /// - Parameter hasFaults: returns true while a fault may have an effect. Unless it does now, the rules' ranges are filled first.
+    /// - Parameter hasFaults: returns true while a fault may have an effect. Unless it does now, the rules' ranges are
+    ///   filled first.
     func start(hasFaults: @escaping () -> Bool, then resume: @escaping () -> Void)
     /// Evaluates the rules on all complete scrapes, and returns the time up to which the alerts are known.
     func update() throws(FakeConsulError) -> Instant

@@ -29,7 +29,7 @@ struct LimitLog {
         }
         found += testbed.watchGaps.prefix(1).map { LimitEncounter(.watchHandlers, $0) }
         found += run.settingsWithoutEffect.map { [LimitEncounter(.settings, $0)] } ?? []
-        found += run.earlyExpiries.encounter.map { [$0] } ?? []
+        found += run.alertDelay.encounter.map { [$0] } ?? []
 
         encounters = found
         origin = run.startedAt

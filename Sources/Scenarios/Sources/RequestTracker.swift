@@ -91,7 +91,7 @@ final class RequestTracker {
 
         run.programs?.replicas[sender].record(request)
         if run.programs?.programs[sender].isJob == true {
-            run.earlyExpiries.recordResponse(toJob: request)
+            run.alertDelay.recordResponse(toJob: request)
         }
         recordArrivals()
         // A client may also cancel a query that it no longer needs.

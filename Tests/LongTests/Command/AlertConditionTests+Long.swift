@@ -260,6 +260,32 @@ extension AlertConditionTests {
         expectEqual(outcome.status, 2, "\(outcome)")
     }
 
+    @Test(arguments: [("critical", 3), ("passing", 2)] as [(String, Int32)])
+    func setup_withAFailingCheck_mayHaveCausedAPage(status: String, result: Int32) async throws {
+        let scenario = """
+            prometheus { rules = ["a.yml"]  exporter = true }
+            given { register = "web"  instances = 2 }
+            given { mark = "web"  status = "\(status)"  instances = 1 }
+            step { at = "10s"  mark = "web"  status = "passing" }
+            expect { never = "pages > 0" }
+            """
+        write(scenario, #"{alert: A, expr: 'consul_health_service_status{status="\#(status)"} == 1', for: 2m}"#)
+        let outcome = try await BuiltCommand.run(["scenario", "run", folder.path + "/a.hcl", "-seed", "1"])
+        expectEqual(outcome.status, result, "\(outcome)")
+    }
+
+    @Test(arguments: [(1, false), (100, true), (100_000, false)])
+    func trigger_thatTheHealthyPeriodHasMet_getsAWarning(index: Int, isWarned: Bool) async throws {
+        let scenario = """
+            duration = "5s"
+            load "w" { writers = 2  keys = "w/" }
+            step { after = "index >= \(index)"  put = "a" }
+
+            """
+        let outcome = try await run(scenario + Self.silence)
+        expectEqual(outcome.output.contains("became true before the scenario"), isWarned, "\(outcome)")
+    }
+
     @Test func setup_keepsTheAftermathOfAShortFault() async throws {
         let outcome = try await run(
             """

@@ -2,21 +2,25 @@
 
 import FakeConsul
 
-/// Notices what expires sooner than the file says, because alerts have delayed the scenario.
+/// Observes the time for which alerts delay a scenario, and notices what it does to the state that the setup has left.
 ///
-/// If the setup has left it behind, the delay can decide a result. A running program could have renewed its own
+/// If something of the setup expires early, the delay can decide a result. A running program could have renewed its own
 /// sessions, checks and tokens, so a failure then counts, and a warning explains its time.
-final class EarlyExpiries {
+final class AlertDelay {
     private unowned let run: RunningScenario
     private var setupEnd = Instant.latest
     /// The writes of the jobs. They have all finished before the delay, so they are part of the setup.
     private var writesOfJobs: [(agent: String, time: ClosedRange<Instant>)] = []
-    private var delayStart: Instant?
+    private var start: Instant?
     /// Nil until the delay has ended.
-    private var delay: Duration?
+    private var length: Duration?
     /// The first expiry that can decide a result, and the first other one.
     private var decisive: (name: String, advice: String, at: Instant)?
     private var other: String?
+    /// The totals that steps wait for, and that were too low when the delay began.
+    private var unmetTriggers: [Condition] = []
+    /// The checks that have been failing from the end of the setup on.
+    private var failingChecks: Set<ClusterInspector.CheckKey> = []
 
     init(in run: RunningScenario) {
         self.run = run
@@ -25,33 +29,70 @@ final class EarlyExpiries {
     /// Call it before the programs start.
     func endSetup() {
         setupEnd = run.testbed.now
+        // The evaluator knows which alerts the failing checks of a copy cause.
+        if !run.scenario.given.isEmpty, run.testbed.state.copy == nil {
+            failingChecks = currentFailures
+        }
     }
 
     /// Call it when a request of a job has its response.
     func recordResponse(toJob request: JournalEntry) {
-        guard delayStart == nil, !run.hasBegun, request.method != "GET" else { return }
+        guard start == nil, !run.hasBegun, request.method != "GET" else { return }
 
         let now = run.testbed.now
         writesOfJobs.append((request.agent, now - (request.duration ?? .zero)...now))
     }
 
     /// Only the first call counts.
-    func beginDelay() {
-        guard delayStart == nil else { return }
+    func begin() {
+        guard start == nil else { return }
 
-        delayStart = run.testbed.now
+        start = run.testbed.now
         run.observer.onExpiry = { [weak self] in self?.record($0) }
+        unmetTriggers = run.resolved.triggers.compactMap(\.condition).filter { condition in
+            ([.index, .lines, .calls].contains(condition.measure) || condition.isAboutPath) && !holds(condition)
+        }
     }
 
-    func endDelay() {
-        delay = delayStart.map { run.testbed.now - $0 }
+    func end() {
+        length = start.map { run.testbed.now - $0 }
+        guard let length, length > .zero else { return failingChecks = [] }
+
+        if !failingChecks.isEmpty {
+            failingChecks.formIntersection(currentFailures)
+        }
+        for condition in unmetTriggers where holds(condition) {
+            let text =
+                "\(condition.text) became true before the scenario, while the alerts got their data for "
+                + "\(length.roughText), so its step may start too early"
+            run.warn(LimitEncounter(.healthyPeriod, text).text)
+        }
+    }
+
+    private func holds(_ condition: Condition) -> Bool {
+        run.sources[condition].record()
+        return condition.threshold.holds(for: run.sources.latestSample(of: condition))
+    }
+
+    private var currentFailures: Set<ClusterInspector.CheckKey> {
+        Set(run.testbed.state.checkStatuses(of: Array(run.testbed.agents.indices)).filter { $1 != .passing }.keys)
+    }
+
+    /// The reason why the delay can have caused a page; nil if there is none.
+    var causeOfPages: String? {
+        guard let length, !failingChecks.isEmpty else { return nil }
+
+        let text =
+            "the setup has left a check failing for the \(length.roughText) in which the alerts got their data; let "
+            + "it fail in a step"
+        return LimitEncounter(.healthyPeriod, text).text
     }
 
     /// The time that the delay has lasted so far; nil before and after it.
-    var currentDelay: Duration? { delay == nil ? delayStart.map { run.testbed.now - $0 } : nil }
+    var elapsed: Duration? { length == nil ? start.map { run.testbed.now - $0 } : nil }
 
     private func record(_ expiry: Expiry) {
-        guard let delayStart, expiry.since <= delayStart, delay != .zero, !run.isOver else { return }
+        guard let start, expiry.since <= start, length != .zero, !run.isOver else { return }
 
         let agent = expiry.agent.map { run.testbed.agents[$0].name }
         let name = expiry.subject.name + (agent.map { " of " + $0 } ?? "")
@@ -75,20 +116,20 @@ final class EarlyExpiries {
     }
 
     var encounter: LimitEncounter? {
-        guard let decisive, let delay = delay ?? currentDelay else { return nil }
+        guard let decisive, let length = length ?? elapsed else { return nil }
 
         let text =
-            "\(decisive.name) has expired early, because the alerts got their data for \(delay.roughText) between the "
+            "\(decisive.name) has expired early, because the alerts got their data for \(length.roughText) between the "
             + "setup and the scenario. \(decisive.advice)"
         return LimitEncounter(.healthyPeriod, text, at: decisive.at)
     }
 
     /// The warning for a run that has not passed.
     var warning: String? {
-        guard let other, let delay = delay ?? currentDelay else { return nil }
+        guard let other, let length = length ?? elapsed else { return nil }
 
         let text =
-            "\(other) has expired, because nothing renewed it in the \(delay.roughText) before the scenario in which "
+            "\(other) has expired, because nothing renewed it in the \(length.roughText) before the scenario in which "
             + "the alerts got their data"
         return LimitEncounter(.healthyPeriod, text).text
     }
