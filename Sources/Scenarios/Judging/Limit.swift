@@ -271,9 +271,11 @@ extension Limit {
     )
     static let controlRuns = Limit(
         "control runs",
-        "Beside a command after `--`, or a Swift test's own code, a scenario can't be repeated without a step.",
+        "Beside a command after `--`, or a Swift test's own code, a scenario can't be repeated without a step. A control "
+            + "run never leaves out a `given` block.",
         .noticed(
-            "A warning says that an expected page may have another cause, or that one may come after a silent step"
+            "A warning says that an expected page may have another cause, or that one may come after a silent step. An "
+                + "expected page is inconclusive if the scenario has a `given` block, but no step"
         )
     )
     static let latePages = Limit(
@@ -295,14 +297,14 @@ extension Limit {
     )
     static let healthyPeriod = Limit(
         "healthy period",
-        "With alert rules, the programs also run during the healthy period before the scenario, which can take many "
-            + "minutes.",
+        "With alert rules, the programs and the loads also run during the healthy period before the scenario, which can "
+            + "take many minutes.",
         .noticed(
             "A total or your own `command` is inconclusive if that time changes its result. A job that has not "
                 + "finished before that period is an error. If a check, a lock or a token of the setup expires early, "
                 + "later results are inconclusive. If a running program has not renewed its own, a failure counts, and "
-                + "a warning names it. A page is inconclusive if a failing check of the setup can have caused it. A "
-                + "warning names a step whose condition has become true in that period"
+                + "a warning names it. A warning also names a condition in `after` that has become true in that period, "
+                + "a page that a `given` block may have caused in it, and a program that has fallen silent in it"
         )
     )
     package static let realProcessIDs = Limit(

@@ -17,10 +17,12 @@ final class AlertDelay {
     /// The first expiry that can decide a result, and the first other one.
     private var decisive: (name: String, advice: String, at: Instant)?
     private var other: String?
-    /// The totals that steps wait for, and that were too low when the delay began.
+    /// The totals in an `after` that were too low when the delay began, and those of them that it has met.
     private var unmetTriggers: [Condition] = []
-    /// The checks that have been failing from the end of the setup on.
-    private var failingChecks: Set<ClusterInspector.CheckKey> = []
+    private var earlyTriggers: [Condition] = []
+    /// The replicas that have sent a request during the delay, and those that have ever sent a blocking query.
+    private var senders: Set<Int> = []
+    private var watchers: Set<Int> = []
 
     init(in run: RunningScenario) {
         self.run = run
@@ -29,18 +31,21 @@ final class AlertDelay {
     /// Call it before the programs start.
     func endSetup() {
         setupEnd = run.testbed.now
-        // The evaluator knows which alerts the failing checks of a copy cause.
-        if !run.scenario.given.isEmpty, run.testbed.state.copy == nil {
-            failingChecks = currentFailures
-        }
     }
 
-    /// Call it when a request of a job has its response.
-    func recordResponse(toJob request: JournalEntry) {
-        guard start == nil, !run.hasBegun, request.method != "GET" else { return }
+    /// Call it when a request of a replica has its response.
+    func recordResponse(to request: JournalEntry, of replica: Int) {
+        guard !run.hasBegun else { return }
 
-        let now = run.testbed.now
-        writesOfJobs.append((request.agent, now - (request.duration ?? .zero)...now))
+        if request.blockedFor != nil {
+            watchers.insert(replica)
+        }
+        if start != nil {
+            senders.insert(replica)
+        } else if run.programs?.programs[replica].isJob == true, request.method != "GET" {
+            let now = run.testbed.now
+            writesOfJobs.append((request.agent, now - (request.duration ?? .zero)...now))
+        }
     }
 
     /// Only the first call counts.
@@ -49,24 +54,14 @@ final class AlertDelay {
 
         start = run.testbed.now
         run.observer.onExpiry = { [weak self] in self?.record($0) }
-        unmetTriggers = run.resolved.triggers.compactMap(\.condition).filter { condition in
-            ([.index, .lines, .calls].contains(condition.measure) || condition.isAboutPath) && !holds(condition)
+        unmetTriggers = run.resolved.startConditions.filter { condition in
+            ([.index, .lines].contains(condition.measure) || condition.isAboutPath) && !holds(condition)
         }
     }
 
     func end() {
         length = start.map { run.testbed.now - $0 }
-        guard let length, length > .zero else { return failingChecks = [] }
-
-        if !failingChecks.isEmpty {
-            failingChecks.formIntersection(currentFailures)
-        }
-        for condition in unmetTriggers where holds(condition) {
-            let text =
-                "\(condition.text) became true before the scenario, while the alerts got their data for "
-                + "\(length.roughText), so its step may start too early"
-            run.warn(LimitEncounter(.healthyPeriod, text).text)
-        }
+        earlyTriggers = unmetTriggers.filter(holds)
     }
 
     private func holds(_ condition: Condition) -> Bool {
@@ -74,19 +69,45 @@ final class AlertDelay {
         return condition.threshold.holds(for: run.sources.latestSample(of: condition))
     }
 
-    private var currentFailures: Set<ClusterInspector.CheckKey> {
-        Set(run.testbed.state.checkStatuses(of: Array(run.testbed.agents.indices)).filter { $1 != .passing }.keys)
+    /// Returns true if the pages, the calls or the alerts of the delay have met a condition.
+    private func hasPaged(for condition: Condition) -> Bool {
+        guard let start, let source = run.sources[condition] as? any PagingSource else { return false }
+
+        let count = source.pages.count { $0.at > start && $0.at <= run.startedAt }
+        return condition.threshold.holds(for: Sample(number: Double(count)))
+            && !condition.threshold.holds(for: Sample(number: 0))
     }
 
-    /// The reason why the delay can have caused a page; nil if there is none.
+    /// The ways in which the delay can have changed the run. Alerts are evaluated late, so read it at the end.
+    var warnings: [String] {
+        guard run.hasBegun, let length, length > .zero else { return [] }
+
+        let time = "before the scenario, while the alerts got their data for \(length.roughText)"
+        var texts = (earlyTriggers + run.resolved.startConditions.filter(hasPaged)).map {
+            "\($0.text) became true \(time), so whatever waits for it may start too early"
+        }
+        if let start, !run.scenario.given.isEmpty,
+            let page = PageSource(in: run).pages.first(where: { $0.at > start && $0.at <= run.startedAt })
+        {
+            texts.append("\(page.text) came \(time), and can delay later pages" + Self.givenAdvice)
+        }
+        if !run.scenario.steps.isEmpty {
+            let silent = senders.subtracting(watchers).subtracting((run.tracker?.events ?? []).lazy.map(\.load))
+            texts += silent.sorted().prefix(1).compactMap { run.programs?.replicas[$0].name }.map {
+                "\($0) sent its last request \(time), so it may have missed the steps"
+            }
+        }
+        return texts.map { LimitEncounter(.healthyPeriod, $0).text }
+    }
+
+    /// Explains a page that needs no step; nil if the setup can't have caused it.
     var causeOfPages: String? {
-        guard let length, !failingChecks.isEmpty else { return nil }
-
-        let text =
-            "the setup has left a check failing for the \(length.roughText) in which the alerts got their data; let "
-            + "it fail in a step"
-        return LimitEncounter(.healthyPeriod, text).text
+        guard !run.hasFaultySetup else { return "the setup has left a fault or a failing check" + Self.givenAdvice }
+        guard let length, length > .zero, !run.scenario.given.isEmpty else { return nil }
+        return "the alerts got their data for \(length.roughText) after the setup" + Self.givenAdvice
     }
+
+    static let givenAdvice = "; if a given block causes it, make that a step"
 
     /// The time that the delay has lasted so far; nil before and after it.
     var elapsed: Duration? { length == nil ? start.map { run.testbed.now - $0 } : nil }
@@ -125,7 +146,7 @@ final class AlertDelay {
     }
 
     /// The warning for a run that has not passed.
-    var warning: String? {
+    var warningOfFailure: String? {
         guard let other, let length = length ?? elapsed else { return nil }
 
         let text =

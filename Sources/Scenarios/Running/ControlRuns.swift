@@ -16,7 +16,9 @@ struct PageCheck: Sendable {
     /// The gaps that would concern the failure if a page were missing.
     let gapsOfMissingPage: [Gap]
     /// A limit that can cause a page, such as a server that the programs have needed, but that the simulation lacks.
-    let otherCause: String?
+    let otherCause: (text: String, effect: Gap.Effect)?
+    /// See `RunningScenario.hasFaultySetup`.
+    let hasFaultySetup: Bool
     /// After the control run of an expected page, only those that its step has caused.
     var pages: [Page]
 
@@ -163,10 +165,11 @@ final class ControlRuns: Sendable {
             check.pages.first { page in page.until >= start && !own.contains { $0.at == page.at } } ?? check.pages.last
         let mayBeHeartbeat =
             page?.isOpaque == true && run.scenario.receivers.contains { $0.name == page?.receiver && $0.pages }
-        let mayBeOfSetup = !run.scenario.given.isEmpty && page.map { $0.at < run.startedAt } == true
+        let mayBeOfSetup =
+            check.hasFaultySetup || !run.scenario.given.isEmpty && page.map { $0.at < run.startedAt } == true
         let advice =
             (mayBeHeartbeat ? "; if that is a heartbeat, give its receiver pages = false" : "")
-            + (mayBeOfSetup ? "; if a given block causes it, make that a step" : "")
+            + (mayBeOfSetup ? AlertDelay.givenAdvice : "")
         let reason = "\(page?.text ?? "the page") also comes in \(name)\(advice)"
         result = Judgement(.failed(reason), at: result.failedAt ?? end)
         result.remark = reason
@@ -190,7 +193,7 @@ final class ControlRuns: Sendable {
         return control.pages.contains { $0.at > run.startedAt + check.window.start }
     }
 
-    /// Withdraws a failure if a limit of the simulation, and no step, may have caused its pages.
+    /// Withdraws or explains a failure if a limit of the simulation, and no step, may have caused its pages.
     private func checkUnwantedPages(
         of check: PageCheck,
         _ run: inout ScenarioRun,
@@ -202,7 +205,8 @@ final class ControlRuns: Sendable {
         let (steps, length) = (Array(run.scenario.steps.indices), run.duration + Self.tolerance)
         let control = try outcome(of: check, in: run, without: steps, for: length, perform)
         if check.pages.subtracting(control.pages, from: run.startedAt).isEmpty {
-            run.checks[check.index].apply([Gap(.failure, "the page also comes without any step, and " + cause)])
+            let reason = "the page also comes without any step, and " + cause.text
+            run.checks[check.index].apply([Gap(.failure, reason, effect: cause.effect)])
         }
     }
 
@@ -341,6 +345,5 @@ extension Judgement {
 }
 
 extension Action {
-    fileprivate var isWait: Bool { if case .advance = self { true } else { false } }
     fileprivate var isHeal: Bool { if case .heal = self { true } else { false } }
 }

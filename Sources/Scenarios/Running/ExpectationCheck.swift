@@ -261,10 +261,26 @@ final class ExpectationCheck {
             gapsOfMissingPage: gaps(of: source, for: expected.expectation, in: window, LimitLog(run)).filter {
                 $0.results.contains(.failureOfLowerLimit) && $0.effect == .inconclusive
             },
-            otherCause: run.programs?.encounters.first { $0.limit == .outsideServer }?.text
-                ?? run.alertDelay.causeOfPages,
+            otherCause: run.programs?.encounters.first { $0.limit == .outsideServer }.map { ($0.text, .inconclusive) }
+                ?? run.alertDelay.causeOfPages.map { ($0, .explanation) },
+            hasFaultySetup: run.hasFaultySetup,
             pages: source.pages
         )
+    }
+
+    /// A control run can't leave out the setup, and the time of the setup's pages means nothing.
+    private var lackOfStep: [Gap] {
+        let scenario = run.scenario
+        guard let expected, !expected.expectation.acceptsZero, expected.expectation.mode.mayBeFalse,
+            !scenario.given.isEmpty, scenario.steps.allSatisfy(\.action.isWait),
+            run.programs?.command == nil, run.faultFilter == nil
+        else { return [] }
+
+        let mayBeHeartbeat =
+            expected.condition.measure == .calls
+            && scenario.receivers.contains { $0.name == expected.condition.subject && !$0.pages }
+        let text = "no step causes it, and a control run can't leave out a given block; make the cause a step"
+        return mayBeHeartbeat ? [] : [Gap(.all, LimitEncounter(.controlRuns, text))]
     }
 
     /// The gaps that the rules of a real Prometheus cause. They are only known after `conclude`.
@@ -322,7 +338,7 @@ final class ExpectationCheck {
     ) -> [Gap] {
         let (own, ofLimits) = (source.gaps(for: expectation, in: window), limits.gaps(for: source.inputs, in: window))
         // The first gap is shown, and a source of pages knows the cure for a limit.
-        return source is any PagingSource ? own + ofLimits + gapsOfRealAlerts : ofLimits + own
+        return source is any PagingSource ? lackOfStep + own + ofLimits + gapsOfRealAlerts : ofLimits + own
     }
 
     /// The journal has its own judge, which the Swift API and the control API share.

@@ -51,6 +51,8 @@ package final class RunningScenario {
     private(set) var realRuleTimes = RuleTimes()
     private(set) var healthyPeriod: HealthyPeriod?
     private(set) lazy var alertDelay = AlertDelay(in: self)
+    /// The checks that the `given` blocks have made fail, and that no program has repaired when all are ready.
+    private var failingChecksOfSetup: Set<ClusterInspector.CheckKey> = []
     /// These two observe the programs.
     private(set) var tracker: RequestTracker?
     private(set) var recorder: TimelineRecorder?
@@ -129,7 +131,7 @@ package final class RunningScenario {
             testbed.journal.excludeSimulatedClients()
         }
         steps.drawSchedules()
-        prepare(0)
+        prepare(0, after: scenario.given.isEmpty ? [] : failingChecks)
     }
 
     private var hasCodeUnderTest: Bool { !scenario.programs.isEmpty }
@@ -176,16 +178,24 @@ package final class RunningScenario {
 
     // MARK: Starting
 
-    private func prepare(_ given: Int) {
-        guard given < scenario.given.count else { return warmUp() }
+    /// - Parameter oldFailures: the checks that have failed before the setup.
+    private func prepare(_ given: Int, after oldFailures: Set<ClusterInspector.CheckKey>) {
+        guard given < scenario.given.count else {
+            failingChecksOfSetup = given > 0 ? failingChecks.subtracting(oldFailures) : []
+            return warmUp()
+        }
 
         steps.perform(Step(scenario.given[given].action, for: scenario.given[given].duration), at: .given(given)) {
             [self] errorMessage in
             if let errorMessage {
                 return abort(because: "given \(given + 1): \(errorMessage)")
             }
-            prepare(given + 1)
+            prepare(given + 1, after: oldFailures)
         }
+    }
+
+    private var failingChecks: Set<ClusterInspector.CheckKey> {
+        Set(testbed.state.checkStatuses(of: Array(testbed.agents.indices)).filter { $1 != .passing }.keys)
     }
 
     /// Gives the clients time for their first requests, which are not counted, and then starts the run.
@@ -203,7 +213,7 @@ package final class RunningScenario {
                 receiver.isCounting = true
             }
             alertDelay.endSetup()
-            hasCodeUnderTest ? startCodeUnderTest() : startAlerts()
+            hasCodeUnderTest ? startCodeUnderTest() : waitForScrapePhase()
         }
     }
 
@@ -212,19 +222,23 @@ package final class RunningScenario {
         recorder = testbed.recordTimeline()
         tracker = RequestTracker(self)
         programs?.start { [unowned self] in
-            guard scenario.declaresPrograms else { return startAlerts() }
+            guard scenario.declaresPrograms else { return waitForScrapePhase() }
 
             steps.drawSchedules()
             after(timing.warmUpTime + (programs?.phaseShift ?? .zero)) { [unowned self] in waitForScrapePhase() }
         }
     }
 
-    /// True if a fault is active, or if the setup has injected one, whose effects may last.
-    private var hasFaults: Bool { timeline.hasActiveFaults || scenario.given.contains(where: \.action.isFault) }
+    /// True if the setup has injected a fault, whose effects may last, or has left a check failing.
+    var hasFaultySetup: Bool { scenario.given.contains(where: \.action.isFault) || !failingChecksOfSetup.isEmpty }
+    private var hasFaults: Bool { timeline.hasActiveFaults || hasFaultySetup }
 
     /// A job and a fault of the setup must meet the steps at their usual time, so nothing may delay the scenario then.
     private func waitForScrapePhase() {
-        guard !hasFaults else { return startAlerts() }
+        if !failingChecksOfSetup.isEmpty {
+            failingChecksOfSetup.formIntersection(failingChecks)
+        }
+        guard scenario.declaresPrograms, !hasFaults else { return startAlerts() }
         guard let job = programs?.unfinishedJob else {
             guard let shift = programs?.scrapeShift, shift > .zero else { return startAlerts() }
 
@@ -267,8 +281,8 @@ package final class RunningScenario {
         inspector.readRuleTimes(of: server) { [self] times in
             guard !hasFaults || times.history == .zero else {
                 let text =
-                    "a rule of Prometheus reads the last \(GoDuration.format(times.history)), but a fault in a given "
-                    + "block leaves it no history; inject the fault in a step"
+                    "a rule of Prometheus reads the last \(GoDuration.format(times.history)), but a fault or a "
+                    + "failing check in a given block leaves it no history; inject the fault in a step"
                 return abort(because: LimitEncounter(.healthyPeriod, text).text)
             }
 
@@ -428,9 +442,14 @@ package final class RunningScenario {
             expiries = ExpiryObserver(of: agentsWithTTLs, on: testbed)
             observer.watchedData = .all
         }
-        for (what, reason) in isEarly ? [] : steps.unstarted {
+        for (what, condition) in isEarly ? [] : steps.unstarted {
             isIncomplete = true
-            recordViolation(what, reason)
+            let verdict = condition.map(steps.verdict)
+            if case .inconclusive(let reason)? = verdict {
+                recordDoubt(what, reason)
+            } else {
+                recordViolation(what, verdict?.reason, dependingOn: condition.map { sources[$0].inputs } ?? [])
+            }
         }
         for step in scenario.steps.indices
         where scenario.steps[step].hasStages && steps.hasBegun(step) && !steps.hasEnded(step) {
@@ -672,7 +691,8 @@ package final class RunningScenario {
         judge()
         observer.onChange = {}
         warnings += judgements.flatMap(\.warnings) + (programs?.warnings ?? [])
-        if let warning = alertDelay.warning,
+        warnings += alertDelay.warnings
+        if let warning = alertDelay.warningOfFailure,
             problem != nil || !findings.isEmpty || !judgements.allSatisfy(\.verdict.isPass)
         {
             warn(warning)

@@ -269,6 +269,9 @@ extension Action {
         }
     }
 
+    /// True if it only lets time pass.
+    var isWait: Bool { if case .advance = self { true } else { false } }
+
     /// The time for which a restart keeps its agents down; zero for other actions.
     var downTime: Duration {
         guard case .fault(.restart(_, _, _, _, let down?, _)) = self else { return .zero }

@@ -310,12 +310,23 @@ final class StepRunner {
         run.after(end + run.timing.coolDownTime - run.testbed.now) { [self] in run.endSteps() }
     }
 
-    /// The steps and loads that have not started, each with the reason if it has waited for a condition.
-    var unstarted: [(what: String, reason: String?)] {
+    /// The steps and loads that have not started, each with the condition that it has waited for.
+    var unstarted: [(what: String, condition: Condition?)] {
         let steps = progress.indices.filter { progress[$0] == .waiting }
         let loads = resolved.starts.indices.filter { run.timeline.loads[$0] == nil }
-        return steps.map { ("step \($0 + 1) never ran", condition(for: $0).map(explain)) }
-            + loads.map { ("\(scenario.loads[$0].name) never started", resolved.starts[$0]?.condition.map(explain)) }
+        return steps.map { ("step \($0 + 1) never ran", condition(for: $0)) }
+            + loads.map { ("\(scenario.loads[$0].name) never started", resolved.starts[$0]?.condition) }
+    }
+
+    /// Judges a trigger that has not come. A gap can have hidden the page or the alert that it has waited for.
+    func verdict(ofUnmet condition: Condition) -> Verdict {
+        var judgement = Judgement(.failed(explain(condition)), at: run.now)
+        let expectation = Expectation(mode: .end, threshold: condition.threshold)
+        if let source = run.sources[condition] as? any PagingSource, !expectation.acceptsZero {
+            judgement.results.insert(.failureOfLowerLimit)
+            judgement.apply(source.gaps(for: expectation, in: Window(start: .zero)))
+        }
+        return judgement.verdict
     }
 
     private func explain(_ condition: Condition) -> String {

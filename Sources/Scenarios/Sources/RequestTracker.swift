@@ -90,9 +90,7 @@ final class RequestTracker {
         }
 
         run.programs?.replicas[sender].record(request)
-        if run.programs?.programs[sender].isJob == true {
-            run.alertDelay.recordResponse(toJob: request)
-        }
+        run.alertDelay.recordResponse(to: request, of: sender)
         recordArrivals()
         // A client may also cancel a query that it no longer needs.
         let isError = request.hasFailed && (request.isError || request.isAffected)

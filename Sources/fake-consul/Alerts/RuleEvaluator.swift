@@ -21,7 +21,7 @@ extension LoadedRules: AlertRules {
             // They may read other metrics than the rules do.
             testbed.exposeMetrics(nil)
         }
-        return RuleEvaluator(self, log, on: testbed)
+        return RuleEvaluator(self, log, on: testbed, hasSetup: !scenario.given.isEmpty)
     }
 }
 
@@ -52,7 +52,9 @@ final class RuleEvaluator: AlertEvaluator {
     private(set) var knownUntil: Instant
 
     private let testbed: Testbed
-    /// False if the scenario's setup has injected a fault.
+    /// True if the scenario has a `given` block.
+    private let hasSetup: Bool
+    /// False if the scenario's setup has injected a fault, or has left a check failing.
     private var startedHealthy = true
     /// The reason why a rule doesn't count, by its number.
     private var gaps: [Int: String] = [:]
@@ -70,7 +72,8 @@ final class RuleEvaluator: AlertEvaluator {
     /// The time of the first evaluation, including those that don't count.
     var origin: Instant { firstScrape + evaluationDelay }
 
-    init(_ rules: LoadedRules, _ log: ScrapeLog, on testbed: Testbed) {
+    init(_ rules: LoadedRules, _ log: ScrapeLog, on testbed: Testbed, hasSetup: Bool) {
+        self.hasSetup = hasSetup
         self.rules = rules
         self.log = log
         self.testbed = testbed
@@ -301,8 +304,8 @@ final class RuleEvaluator: AlertEvaluator {
     private func missingHistory(of alert: LoadedRules.Alert) -> String? {
         guard !startedHealthy, alert.inputs.history > .zero else { return nil }
 
-        return "it reads the last \(brief(alert.inputs.history)), but a fault in a given block leaves it no history; "
-            + "inject the fault in a step"
+        return "it reads the last \(brief(alert.inputs.history)), but a fault or a failing check in a given block "
+            + "leaves it no history; inject the fault in a step"
     }
 
     private func mismatch(of alert: LoadedRules.Alert) -> RuleInputs.Mismatch? {
@@ -327,6 +330,7 @@ final class RuleEvaluator: AlertEvaluator {
             if wasFiring, isLowerLimit, fidelity != .health || needsSize {
                 return "it fires in the healthy cluster, which may lack the data or the traffic that raises \(name) in "
                     + "production; add -from or -instances"
+                    + (hasSetup ? ", or make its cause in a given block a step" : "")
             }
         }
         return nil

@@ -205,12 +205,6 @@ extension AlertConditionTests {
                 registerDatabase(ttl: "2m", #""Status":"passing","DeregisterCriticalServiceAfter":"1m""#), isListed,
                 #"the check "service:db" of"#
             ),
-            (
-                registerDatabase(ttl: "1h", #""DeregisterCriticalServiceAfter":"2m""#)
-                    + "; curl -sfXPUT localhost:8500/v1/agent/check/fail/service:db",
-                #"expect { command = "curl -s localhost:8500/v1/agent/services | grep db" }"#,
-                #"the critical service "db" of"#
-            ),
             (lock(ttl: "1m"), #"expect { command = "\#(isLocked)" }"#, #"the lock on "jobs" of"#),
             // These would pass.
             (lock(ttl: "1m"), #"expect { command = "! \#(isLocked)" }"#, #"the lock on "jobs" of"#),
@@ -225,6 +219,17 @@ extension AlertConditionTests {
         let outcome = try await runWithHistory(given(setup), expectation)
         expectEqual(outcome.status, 3, "\(outcome)")
         expect(outcome.output, contains: name)
+    }
+
+    @Test(.enabled(if: TestSystem.permitsTracing))
+    func expiry_ofACriticalService_decidesNothing() async throws {
+        let outcome = try await runWithHistory(
+            #"expect { command = "curl -s localhost:8500/v1/agent/services | grep db" }"#,
+            command: "echo ready; " + Self.registerDatabase(ttl: "1h", #""DeregisterCriticalServiceAfter":"2m""#)
+                + "; curl -sfXPUT localhost:8500/v1/agent/check/fail/service:db"
+        )
+        expectEqual(outcome.status, 3, "\(outcome)")
+        expect(outcome.output, contains: #"the critical service "db" of"#)
     }
 
     @Test(.enabled(if: TestSystem.permitsTracing), arguments: ["localhost", "s3"])
@@ -260,18 +265,72 @@ extension AlertConditionTests {
         expectEqual(outcome.status, 2, "\(outcome)")
     }
 
-    @Test(arguments: [("critical", 3), ("passing", 2)] as [(String, Int32)])
-    func setup_withAFailingCheck_mayHaveCausedAPage(status: String, result: Int32) async throws {
-        let scenario = """
-            prometheus { rules = ["a.yml"]  exporter = true }
-            given { register = "web"  instances = 2 }
-            given { mark = "web"  status = "\(status)"  instances = 1 }
-            step { at = "10s"  mark = "web"  status = "passing" }
-            expect { never = "pages > 0" }
+    private static let markWeb = #"given { mark = "web"  status = "critical" }"#
+    private static let repairWeb = #"step { at = "10s"  mark = "web"  status = "passing" }"#
+    private static let addOld = #"given { register = "old" }"#
+    private static let pageIsDue = #"expect { that = "pages >= 1"  within = "4m" }"#
+    private static let noPage = #"expect { never = "pages > 0" }"#
+
+    /// The rest of the scenario, the exit status, and a part of the report.
+    private static let setupsThatPage: [([String], Int32, String)] = [
+        ([markWeb, repairWeb, noPage], 0, "PASS"),
+        ([markWeb, noPage], 2, "the setup has left a fault or a failing check"),
+        (
+            [
+                markWeb, repairWeb, #"step "down" { at = "1m"  mark = "web"  status = "critical" }"#,
+                #"expect { after = "down"  that = "pages >= 1"  within = "4m" }"#,
+            ], 0, "not in a control run"
+        ),
+        (
+            [
+                markWeb, #"step { after = "pages >= 1"  mark = "web"  status = "passing" }"#,
+                #"expect { that = "instances of web = 1"  within = "1m" }"#,
+            ], 2, "got 0"
+        ),
+        ([markWeb, pageIsDue], 3, "make the cause a step"),
+        ([addOld, pageIsDue], 3, "make the cause a step"),
+        ([#"given { crash = "s2" }"#, pageIsDue], 3, "make the cause a step"),
+        ([markWeb, #"step { at = "1s"  put = "a" }"#, pageIsDue], 2, "if a given block causes it"),
+        ([addOld, #"step { at = "10s"  deregister = "old" }"#, noPage], 2, "if a given block causes it"),
+        ([addOld, #"step { after = "alerts > 0"  deregister = "old" }"#], 0, "became true before the scenario"),
+        ([addOld, #"step { after = "pages > 0"  deregister = "old" }"#], 0, "can delay later pages"),
+    ]
+
+    private func runWithExporter(_ blocks: [String], rule: String) async throws -> BuiltCommand.Outcome {
+        let start = #"prometheus { rules = ["a.yml"]  exporter = true }  given { register = "web" }"#
+        write(([start] + blocks).joined(separator: "\n"), rule)
+        return try await BuiltCommand.run(["scenario", "run", folder.path + "/a.hcl", "-seed", "1"])
+    }
+
+    @Test(arguments: setupsThatPage)
+    func setup_isNoCauseOfAPage(blocks: [String], status: Int32, text: String) async throws {
+        let passing = #"consul_health_service_status{status="passing""#
+        let expression = #"\#(passing)} == 0 or \#(passing),service_name!="web"} > 0"#
+        let outcome = try await runWithExporter(blocks, rule: "{alert: Unhealthy, expr: '\(expression)', for: 2m}")
+        expectEqual(outcome.status, status, "\(outcome)")
+        expect(outcome.output, contains: text)
+    }
+
+    @Test func step_thatWaitsForAnUntestableAlert_isNoFailure() async throws {
+        let outcome = try await runWithExporter(
+            [#"step { after = "alerts > 0"  put = "a" }"#],
+            rule: #"{alert: Few, expr: 'count(consul_health_service_status{status="passing"}) < 3'}"#
+        )
+        expectEqual(outcome.status, 3, "\(outcome)")
+        expect(outcome.output, contains: "make its cause in a given block a step")
+    }
+
+    @Test(.enabled(if: TestSystem.permitsTracing), arguments: [(6, true), (9999, false)])
+    func program_thatWentSilentInTheHealthyPeriod_getsAWarning(polls: Int, isWarned: Bool) async throws {
+        let outcome = try await runWithHistory(
             """
-        write(scenario, #"{alert: A, expr: 'consul_health_service_status{status="\#(status)"} == 1', for: 2m}"#)
-        let outcome = try await BuiltCommand.run(["scenario", "run", folder.path + "/a.hcl", "-seed", "1"])
-        expectEqual(outcome.status, result, "\(outcome)")
+            program "w" {
+              command = "for i in $(seq \(polls)); do curl -s $CONSUL_HTTP_ADDR/v1/status/leader; sleep 9; done; sleep 9999"
+            }
+            """,
+            #"step { at = "10s"  put = "a" }"#
+        )
+        expectEqual(outcome.output.contains("w-1 sent its last request before the scenario"), isWarned, "\(outcome)")
     }
 
     @Test(arguments: [(1, false), (100, true), (100_000, false)])

@@ -3,7 +3,7 @@
 /// A session, a check, a service or a token that has run out of time.
 package struct Expiry {
     package enum Subject: Sendable {
-        /// The key is the first one that it has locked, if any.
+        /// `key` is one of its locked keys; nil if it holds no lock.
         case session(key: String?)
         case check(id: String)
         /// Its check has been critical for too long.
