@@ -131,7 +131,7 @@ package final class RunningScenario {
             testbed.journal.excludeSimulatedClients()
         }
         steps.drawSchedules()
-        prepare(0, after: scenario.given.isEmpty ? [] : failingChecks)
+        prepare(0, after: scenario.given.isEmpty ? [] : testbed.state.failingChecks)
     }
 
     private var hasCodeUnderTest: Bool { !scenario.programs.isEmpty }
@@ -181,7 +181,7 @@ package final class RunningScenario {
     /// - Parameter oldFailures: the checks that have failed before the setup.
     private func prepare(_ given: Int, after oldFailures: Set<ClusterInspector.CheckKey>) {
         guard given < scenario.given.count else {
-            failingChecksOfSetup = given > 0 ? failingChecks.subtracting(oldFailures) : []
+            failingChecksOfSetup = given > 0 ? testbed.state.failingChecks.subtracting(oldFailures) : []
             return warmUp()
         }
 
@@ -192,10 +192,6 @@ package final class RunningScenario {
             }
             prepare(given + 1, after: oldFailures)
         }
-    }
-
-    private var failingChecks: Set<ClusterInspector.CheckKey> {
-        Set(testbed.state.checkStatuses(of: Array(testbed.agents.indices)).filter { $1 != .passing }.keys)
     }
 
     /// Gives the clients time for their first requests, which are not counted, and then starts the run.
@@ -236,7 +232,7 @@ package final class RunningScenario {
     /// A job and a fault of the setup must meet the steps at their usual time, so nothing may delay the scenario then.
     private func waitForScrapePhase() {
         if !failingChecksOfSetup.isEmpty {
-            failingChecksOfSetup.formIntersection(failingChecks)
+            failingChecksOfSetup.formIntersection(testbed.state.failingChecks)
         }
         guard scenario.declaresPrograms, !hasFaults else { return startAlerts() }
         guard let job = programs?.unfinishedJob else {

@@ -311,6 +311,17 @@ extension AlertConditionTests {
         expect(outcome.output, contains: text)
     }
 
+    @Test(
+        .enabled(if: TestSystem.permitsTracing),
+        arguments: [(#"TCP = "localhost:8500"  Interval = "1m""#, 0), (#"TTL = "1h""#, 3)] as [(String, Int32)]
+    )
+    func setup_withANewCheck_onlyFailsIfNoProbeIsDue(check: String, status: Int32) async throws {
+        let outcome = try await runWithHistory(
+            #"given { request = "PUT /v1/agent/service/register"  body = { Name = "db"  Check = { \#(check) } } }"#
+        )
+        expectEqual(outcome.status, status, "\(outcome)")
+    }
+
     @Test func step_thatWaitsForAnUntestableAlert_isNoFailure() async throws {
         let outcome = try await runWithExporter(
             [#"step { after = "alerts > 0"  put = "a" }"#],

@@ -112,6 +112,17 @@ extension ClusterInspector {
         return statuses
     }
 
+    /// The checks that don't pass, apart from those that are only critical until their first probe.
+    package var failingChecks: Set<CheckKey> {
+        let failing = checkStatuses(of: Array(cluster.agents.indices)).filter { key, status in
+            let local = cluster.agents[key.agent].local
+            let awaitsProbe =
+                local.runners[key.id]?.isProbed == true && local.state.checks[key.id]?.criticalSince == nil
+            return status == .critical ? !awaitsProbe : status != .passing
+        }
+        return Set(failing.keys)
+    }
+
     /// Returns true if a lock-delay is running in an agent's datacenter.
     package func hasLockDelay(near agent: Int) -> Bool {
         guard let delays = cluster.newestStore(of: cluster.agents[agent].identity.datacenter)?.kv.lockDelays else {
