@@ -300,11 +300,13 @@ extension Limit {
         "With alert rules, the programs and the loads also run during the healthy period before the scenario, which can "
             + "take many minutes.",
         .noticed(
-            "A total or your own `command` is inconclusive if that time changes its result. A job that has not "
+            "The report says how long they ran. "
+                + "A total or your own `command` is inconclusive if that time changes its result. A job that has not "
                 + "finished before that period is an error. If a check, a lock or a token of the setup expires early, "
                 + "later results are inconclusive. If a running program has not renewed its own, a failure counts, and "
-                + "a warning names it. A warning also names a condition in `after` that has become true in that period, "
-                + "a page that a `given` block may have caused in it, and a program that has fallen silent in it"
+                + "a warning names it. A warning also names a condition in `after` that was true before the scenario, "
+                + "a page that a `given` block may have caused in that period, a program that has fallen silent in it, and "
+                + "a job whose work in another program may have expired"
         )
     )
     package static let realProcessIDs = Limit(

@@ -126,6 +126,7 @@ extension ScenarioRun: CustomStringConvertible {
                 counted(code.replicas.count, "replica"),
                 counted(exposure.requests, "request") + " to Consul",
             ]
+            parts += healthyPeriod.map { ["programs started \($0.roughText) early for the alerts"] } ?? []
         }
 
         if scenario.steps.contains(where: \.action.isRandomFaults) {

@@ -17,8 +17,8 @@ final class AlertDelay {
     /// The first expiry that can decide a result, and the first other one.
     private var decisive: (name: String, advice: String, at: Instant)?
     private var other: String?
-    /// The totals in an `after` that were too low when the delay began, and those of them that it has met.
-    private var unmetTriggers: [Condition] = []
+    /// The conditions in an `after` that the delay can meet, and those that have been true at its start or its end.
+    private var triggers: [Condition] = []
     private var earlyTriggers: [Condition] = []
     /// The replicas that have sent a request during the delay, and those that have ever sent a blocking query.
     private var senders: Set<Int> = []
@@ -48,20 +48,19 @@ final class AlertDelay {
         }
     }
 
-    /// Only the first call counts.
     func begin() {
-        guard start == nil else { return }
-
         start = run.testbed.now
         run.observer.onExpiry = { [weak self] in self?.record($0) }
-        unmetTriggers = run.resolved.startConditions.filter { condition in
-            ([.index, .lines].contains(condition.measure) || condition.isAboutPath) && !holds(condition)
+        // The index only grows, but a program may have left the phase that its step was meant for.
+        triggers = run.resolved.startConditions.filter { condition in
+            condition.measure == .index ? !holds(condition) : condition.probe != nil || condition.isAboutPath
         }
+        earlyTriggers = triggers.filter(holds)
     }
 
     func end() {
         length = start.map { run.testbed.now - $0 }
-        earlyTriggers = unmetTriggers.filter(holds)
+        earlyTriggers += triggers.filter(holds)
     }
 
     private func holds(_ condition: Condition) -> Bool {
@@ -84,7 +83,7 @@ final class AlertDelay {
 
         let time = "before the scenario, while the alerts got their data for \(length.roughText)"
         var texts = (earlyTriggers + run.resolved.startConditions.filter(hasPaged)).map {
-            "\($0.text) became true \(time), so whatever waits for it may start too early"
+            "\($0.text) became true \(time), so whatever waits for it may come at the wrong moment"
         }
         if let start, !run.scenario.given.isEmpty,
             let page = PageSource(in: run).pages.first(where: { $0.at > start && $0.at <= run.startedAt })
@@ -97,7 +96,23 @@ final class AlertDelay {
                 "\($0) sent its last request \(time), so it may have missed the steps"
             }
         }
-        return texts.map { LimitEncounter(.healthyPeriod, $0).text }
+        if let job = jobWithHiddenWork {
+            texts.append("\(job) may have set something up in another program \(time); if it expires, use a step")
+        }
+        return texts.unique.map { LimitEncounter(.healthyPeriod, $0).text }
+    }
+
+    /// A job that has needed another program, but not Consul. The run can't see if its work expires, as a silence does.
+    private var jobWithHiddenWork: String? {
+        zip(run.programs?.programs ?? [], run.programs?.replicas ?? []).first { program, replica in
+            program.isJob && !program.dependencies.isEmpty && replica.firstRequest == nil
+        }?.1.name
+    }
+
+    /// Advice for a condition in an `after` that has never been true in the scenario; empty without a delay.
+    var adviceForUnmetTrigger: String {
+        guard let period = run.healthyPeriod, run.scenario.declaresPrograms else { return "" }
+        return "; it may only have been true in " + period.text
     }
 
     /// Explains a page that needs no step; nil if the setup can't have caused it.

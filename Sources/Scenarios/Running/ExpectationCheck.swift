@@ -373,12 +373,13 @@ final class ExpectationCheck {
 /// A total grows with the length of a run, so the times before and after the scenario must not decide it.
 extension ExpectationCheck {
     /// Nil for a measure that is no total.
-    private var countedEvents: [RequestEvent]? {
-        guard !(source is any PagingSource), case .events(let events, _, .count)? = source?.series.samples else {
-            return nil
-        }
+    private var eventsOfTotal: [RequestEvent]? {
+        guard !(source is PageSource), case .events(let events, _, .count)? = source?.series.samples else { return nil }
         return events
     }
+
+    /// The same without a receiver's calls, for which the run waits after the scenario on purpose.
+    private var countedEvents: [RequestEvent]? { source is CallSource ? nil : eventsOfTotal }
 
     private func judgeWithoutOtherTimes(in window: Window, _ limits: LimitLog) -> Judgement {
         var judgement = judge(in: window, limits)
@@ -421,15 +422,22 @@ extension ExpectationCheck {
             || linesContinue(after: window)
     }
 
-    /// Returns the function to call at the end of the healthy period.
-    func beginHealthyPeriod() -> () -> Void {
-        let count = { [weak self] () -> Int in
-            guard self?.countedEvents != nil else { return 0 }
+    func beginHealthyPeriod() {
+        let first = recordTotal()
+        eventsOfHealthyPeriod = first..<first
+    }
 
-            self?.source?.record()
-            return self?.countedEvents?.count ?? 0
-        }
-        return { [weak self, first = count()] in self?.eventsOfHealthyPeriod = first..<max(first, count()) }
+    func endHealthyPeriod() {
+        let first = eventsOfHealthyPeriod.lowerBound
+        eventsOfHealthyPeriod = first..<max(first, recordTotal())
+    }
+
+    /// Returns the number of events so far; zero if the measure is no total.
+    private func recordTotal() -> Int {
+        guard eventsOfTotal != nil else { return 0 }
+
+        source?.record()
+        return eventsOfTotal?.count ?? 0
     }
 
     /// Withdraws the verdict on a total if the events of the healthy period have decided it.
@@ -460,7 +468,7 @@ extension ExpectationCheck {
 
     /// Judges a total with only some of its events; nil if that is inconclusive, or if the measure is no total.
     private func passes(in window: Window, counting isCounted: (Int, RequestEvent) -> Bool) -> Bool? {
-        guard let expectation = expected?.expectation, let events = countedEvents, var series = source?.series,
+        guard let expectation = expected?.expectation, let events = eventsOfTotal, var series = source?.series,
             case .events(_, let senders, _) = series.samples
         else { return nil }
 

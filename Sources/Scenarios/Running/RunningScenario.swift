@@ -17,15 +17,14 @@ package final class RunningScenario {
         static let withoutWarmUp = Timing(warmUpTime: .zero)
     }
 
-    /// The time for which a run waits before its start, so that the ranges of alert rules have data.
+    /// The time for which a run waits before its start: for a moment between two scrapes, and for the rules' data.
     struct HealthyPeriod {
         let time: Range<Instant>
 
         var length: Duration { time.upperBound - time.lowerBound }
 
         var text: String {
-            "the \(GoDuration.format(length)) for which the programs ran before the scenario, to fill the ranges of "
-                + "alert rules"
+            "the \(length.roughText) for which the programs ran before the scenario, while the alerts got their data"
         }
     }
 
@@ -238,7 +237,7 @@ package final class RunningScenario {
         guard let job = programs?.unfinishedJob else {
             guard let shift = programs?.scrapeShift, shift > .zero else { return startAlerts() }
 
-            alertDelay.begin()
+            beginHealthyPeriod()
             return after(shift) { [unowned self] in startAlerts() }
         }
         guard scenario.alertRules != nil || realPrometheus != nil else { return startAlerts() }
@@ -261,9 +260,10 @@ package final class RunningScenario {
 
         do {
             alerts = AlertMonitor(try rules.makeEvaluator(for: scenario, on: testbed), in: self)
+            beginHealthyPeriod()
             alerts?.evaluator.start(
                 hasFaults: { [weak self] in self?.hasFaults ?? true },
-                then: beginHealthyPeriod()
+                then: { [weak self] in self?.startCommand() }
             )
         } catch {
             abort(because: error.reason)
@@ -283,24 +283,24 @@ package final class RunningScenario {
             }
 
             realRuleTimes = times
-            after(times.history, beginHealthyPeriod())
+            beginHealthyPeriod()
+            after(times.history) { [unowned self] in startCommand() }
         }
     }
 
-    /// Returns the callback that ends the period, and goes on with the run.
-    private func beginHealthyPeriod() -> () -> Void {
-        let endsOfChecks = checks.map { $0.beginHealthyPeriod() }
-        alertDelay.begin()
-        return { [weak self, start = testbed.now] in
-            guard let self else { return }
+    /// Only the first call counts. The period lasts until `startCommand`.
+    private func beginHealthyPeriod() {
+        guard alertDelay.elapsed == nil else { return }
 
-            healthyPeriod = start < testbed.now ? HealthyPeriod(time: start..<testbed.now) : nil
-            endsOfChecks.forEach { $0() }
-            startCommand()
-        }
+        checks.forEach { $0.beginHealthyPeriod() }
+        alertDelay.begin()
     }
 
     private func startCommand() {
+        if let length = alertDelay.elapsed, length > .zero {
+            healthyPeriod = HealthyPeriod(time: testbed.now - length..<testbed.now)
+            checks.forEach { $0.endHealthyPeriod() }
+        }
         alertDelay.end()
         guard let programs, let command = programs.command else { return begin() }
         programs.startCommand(command)

@@ -79,6 +79,8 @@ public struct ScenarioRun: Sendable {
     /// The checks besides the expectations. Violated invariants are in `findings` instead.
     var otherChecks: [Check] { builtInChecks + (searchVerdict.map { [Check(name: "the seeds", verdict: $0)] } ?? []) }
     private let builtInChecks: [Check]
+    /// The time for which alerts have delayed the scenario; nil if they have not.
+    let healthyPeriod: Duration?
     /// The time at which the run started.
     let startedAt: Instant
     let timeline: Timeline
@@ -119,6 +121,7 @@ public struct ScenarioRun: Sendable {
         doubtedAt = running.withdrawnTimes.min() ?? running.now
         warnings = (running.warnings + running.coverageWarnings).unique
         pageChecks = running.pageChecks
+        healthyPeriod = running.healthyPeriod?.length
         alerts = running.alertSummary
         isIncomplete = running.isIncomplete
         checks = running.judgements

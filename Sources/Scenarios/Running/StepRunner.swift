@@ -320,7 +320,9 @@ final class StepRunner {
 
     /// Judges a trigger that has not come. A gap can have hidden the page or the alert that it has waited for.
     func verdict(ofUnmet condition: Condition) -> Verdict {
-        var judgement = Judgement(.failed(explain(condition)), at: run.now)
+        let mayHavePassed = !condition.isCumulative && !condition.measure.isAboutPages
+        let advice = mayHavePassed ? run.alertDelay.adviceForUnmetTrigger : ""
+        var judgement = Judgement(.failed(explain(condition) + advice), at: run.now)
         let expectation = Expectation(mode: .end, threshold: condition.threshold)
         if let source = run.sources[condition] as? any PagingSource, !expectation.acceptsZero {
             judgement.results.insert(.failureOfLowerLimit)

@@ -195,9 +195,11 @@ extension RunningScenario {
         }
 
         let period = startedAt + window.start...startedAt + max(window.start, min(window.end, now))
-        if let down = receivers.first(where: { $0.rejections.contains(where: period.contains) }),
-            down.calls.last.map({ $0.at > period.lowerBound && $0.at < period.upperBound }) != true
-        {
+        let down = receivers.first { receiver in
+            guard let rejection = receiver.rejections.last(where: period.contains) else { return false }
+            return !receiver.calls.contains { $0.at > rejection && $0.at < period.upperBound }
+        }
+        if let down {
             gaps.append(Gap(.passOfUpperLimit, "\(down.name) was down, and has rejected a call"))
         }
         if let error = programs?.watchScriptError {

@@ -145,6 +145,8 @@ extension RunningScenario {
     /// Without a fault, a state that was never false shows no recovery. With a fault, staying true is a result.
     func lackOfCause(for expectation: Expectation) -> [Gap] {
         guard expectation.mode.mayBeFalse, !timeline.faults.contains(where: { $0.state != nil }) else { return [] }
-        return [Gap(.passWithoutChange, "it was true from the start; if it should stay true, use always")]
+
+        let delay = scenario.declaresPrograms ? healthyPeriod.map { ", after " + $0.text } ?? "" : ""
+        return [Gap(.passWithoutChange, "it was true from the start\(delay); if it should stay true, use always")]
     }
 }

@@ -77,7 +77,7 @@ extension AlertConditionTests {
             """
         let outcome = try await run(text + Self.silence)
         expectEqual(outcome.status, status, "\(outcome)")
-        expectEqual("\(outcome)".contains("ranges"), isMentioned, "\(outcome)")
+        expectEqual("\(outcome)".contains("for which the programs ran"), isMentioned, "\(outcome)")
     }
 
     /// One request comes in the healthy period, and the other while the cluster converges.
@@ -320,6 +320,71 @@ extension AlertConditionTests {
             #"given { request = "PUT /v1/agent/service/register"  body = { Name = "db"  Check = { \#(check) } } }"#
         )
         expectEqual(outcome.status, status, "\(outcome)")
+    }
+
+    private static let heartbeat = """
+        receiver "beat" { pages = false }
+        program "b" { command = "while sleep 30; do curl -sd up http://beat/; done" }
+        """
+
+    @Test(
+        .enabled(if: TestSystem.permitsTracing),
+        arguments: [("", ">= 5", 3), ("", "<= 4", 3), ("", ">= 2", 0), (#"at = "1ms""#, ">= 5", 2)]
+            as [(String, String, Int32)]
+    )
+    func healthyPeriod_decidesNoTotalOfCalls(start: String, bound: String, status: Int32) async throws {
+        let outcome = try await runWithHistory(
+            Self.heartbeat,
+            #"expect { \#(start)  that = "calls of beat \#(bound)" }"#
+        )
+        expectEqual(outcome.status, status, "\(outcome)")
+        expect(outcome.output, contains: "programs started 6m22s early for the alerts")
+    }
+
+    @Test(.enabled(if: TestSystem.permitsTracing), arguments: [("1", 0), ("2", 3)] as [(String, Int32)])
+    func scrapeShift_decidesNoTotal(seed: String, status: Int32) async throws {
+        let scenario = """
+            duration = "20s"
+            receiver "beat" { pages = false }
+            program "b" { command = "curl -s $CONSUL_HTTP_ADDR/v1/kv/a; while sleep 10; do curl -sd up http://beat/; done" }
+            expect { that = "calls of beat <= 3" }
+            """
+        write(scenario, Self.down)
+        let outcome = try await BuiltCommand.run(["scenario", "run", folder.path + "/a.hcl", "-seed", seed])
+        expectEqual(outcome.status, status, "\(outcome)")
+    }
+
+    @Test(
+        .enabled(if: TestSystem.permitsTracing),
+        arguments: [
+            (
+                #"probe "p" { of = "app"  output = "ready" }  step { after = "lines of p >= 1"  put = "b" }"#,
+                "became true"
+            ),
+            (#"step { after = "value of phase = early"  put = "b" }"#, "it may only have been true in"),
+            (#"expect { that = "value of phase = late"  within = "10s" }"#, "from the start, after the 6m22s"),
+            (#"program "j" { job = true  after = "app"  command = "true" }"#, "j-1 may have set something up"),
+        ]
+    )
+    func healthyPeriod_isNamed_ifProgramsHaveMovedOn(blocks: String, text: String) async throws {
+        let put = "curl -sXPUT $CONSUL_HTTP_ADDR/v1/kv/phase -d"
+        let outcome = try await runWithHistory(blocks, command: "echo ready; \(put) early; sleep 60; \(put) late")
+        expect(outcome.output, contains: text)
+    }
+
+    @Test(.enabled(if: TestSystem.permitsTracing))
+    func retriedCall_meetsAnExactCount() async throws {
+        let scenario = """
+            receiver "pager" { pages = false }
+            program "m" { command = "sleep 20; until curl -sfd a http://pager/; do sleep 5; done; sleep 60; curl -sd b http://pager/; sleep 9999" }
+            step { crash = "pager"  for = "30s" }
+            step "x" { at = "1s"  crash = "s2"  for = "1m" }
+            duration = "2m"
+            expect { during = "x"  always = "calls of pager <= 1" }
+            """
+        write(scenario, Self.down)
+        let outcome = try await BuiltCommand.run(["scenario", "run", folder.path + "/a.hcl", "-seed", "1"])
+        expectEqual(outcome.status, 0, "\(outcome)")
     }
 
     @Test func step_thatWaitsForAnUntestableAlert_isNoFailure() async throws {
