@@ -102,10 +102,13 @@ final class AlertDelay {
         return texts.unique.map { LimitEncounter(.healthyPeriod, $0).text }
     }
 
-    /// A job that has needed another program, but not Consul. The run can't see if its work expires, as a silence does.
+    /// A job that has not used Consul. The run can't see if its work expires, as a silence of Alertmanager does.
     private var jobWithHiddenWork: String? {
-        zip(run.programs?.programs ?? [], run.programs?.replicas ?? []).first { program, replica in
-            program.isJob && !program.dependencies.isEmpty && replica.firstRequest == nil
+        let programs = run.programs?.programs ?? []
+        return zip(programs, run.programs?.replicas ?? []).first { program, replica in
+            // A job that runs before the other programs can only prepare their files.
+            let isFirst = program.dependencies.isEmpty && programs.contains { $0.dependencies.contains(program.name) }
+            return program.isJob && !isFirst && replica.firstRequest == nil
         }?.1.name
     }
 

@@ -190,7 +190,8 @@ final class ControlRuns: Sendable {
         guard check.condition.measure == .calls, receiver?.pages == false else { return false }
 
         let control = try outcome(of: check, in: run, without: Array(run.scenario.steps.indices), for: length, perform)
-        return control.pages.contains { $0.at > run.startedAt + check.window.start }
+        let start = check.window.countsFrom.map { run.startedAt + $0 }
+        return control.pages.contains { call in start.map { call.at > $0 } ?? true }
     }
 
     /// Withdraws or explains a failure if a limit of the simulation, and no step, may have caused its pages.

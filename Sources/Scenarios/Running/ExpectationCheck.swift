@@ -453,11 +453,14 @@ extension ExpectationCheck {
         return result
     }
 
-    /// - Returns: nil if the measure is no total, or if the expectation forbids every event.
+    /// - Returns: nil if the period has added nothing to a total, or if the expectation forbids every event.
     private func passes(in window: Window, without period: RunningScenario.HealthyPeriod) -> Bool? {
         guard case .journal(let match, let expectation) = assertion else {
-            guard expected?.expectation.forbidsAnyEvent == false else { return nil }
-            return passes(in: window) { index, _ in !eventsOfHealthyPeriod.contains(index) }
+            guard let expectation = expected?.expectation, !expectation.forbidsAnyEvent, !eventsOfHealthyPeriod.isEmpty
+            else { return nil }
+
+            // If the other events decide nothing, those of the period have met a lower limit, or exceeded an upper one.
+            return passes(in: window) { index, _ in !eventsOfHealthyPeriod.contains(index) } ?? expectation.acceptsZero
         }
         guard expectation.accepts(0) != true || expectation.accepts(1) == true else { return nil }
 

@@ -40,7 +40,17 @@ final class CallSource: PagingSource {
         let ofField = receiver?.lackOfField(in: condition).map {
             [Gap(.passOfUpperLimit, $0), Gap(.failureOfLowerLimit, $0, effect: .explanation)]
         }
-        return (ofField ?? []) + run.gapsOfCalls(to: receiver.map { [$0] } ?? [], in: window)
+        return (ofField ?? []) + run.gapsOfCalls(to: receiver.map { [$0] } ?? [], in: window) + remarkOnEarlyCalls
+    }
+
+    /// A rare heartbeat may only have come in the healthy period.
+    private var remarkOnEarlyCalls: [Gap] {
+        guard run.healthyPeriod != nil, let last = pages.last, last.at < run.startedAt else { return [] }
+
+        let text =
+            "the last one came \((run.startedAt - last.at).roughText) before the scenario; if it is a heartbeat, let "
+            + "the scenario last longer than its interval"
+        return [Gap(.failureOfLowerLimit, LimitEncounter(.healthyPeriod, text).text, effect: .explanation)]
     }
 }
 

@@ -63,8 +63,9 @@ final class RuleEvaluator: AlertEvaluator {
     /// The time from a scrape until the evaluation that sees it. In Prometheus, it is anywhere within an interval.
     private let evaluationDelay: Duration
 
-    /// Alertmanager's default.
+    /// Alertmanager's defaults.
     private static let groupInterval = Duration.seconds(300)
+    private static let repeatInterval = Duration.seconds(4 * 3600)
     /// The start of the note about a rule with a gap.
     static let untestable = "can't be tested: "
 
@@ -233,7 +234,8 @@ final class RuleEvaluator: AlertEvaluator {
     }
 
     /// Alerts are grouped by their name. A group sends its new alerts after `group_wait`, and then at each
-    /// `group_interval`, until none of them fires any more.
+    /// `group_interval`, until none of them fires any more. A group without a change repeats its message after
+    /// `repeat_interval`.
     var pages: [Page] {
         let firing = periods.filter {
             $0.alert.isFiring && hasPagingSeverity($0.alert) && gaps[$0.alert.rule] == nil
@@ -245,12 +247,16 @@ final class RuleEvaluator: AlertEvaluator {
         for name in firing.map({ $0.alert.labels["alertname"] }).unique {
             var remaining = firing.filter { $0.alert.labels["alertname"] == name }
             var (sent, next): (Set<String>, Instant?) = ([], nil)
+            var lastMessage = Instant.latest
             while let first = remaining.first, case let time = next ?? first.time.lowerBound + rules.options.groupWait,
                 time <= knownUntil
             {
                 remaining.removeAll { $0.time.upperBound < time || $0.time.upperBound == time && !isFirstToSend }
                 let current = remaining.filter { $0.time.lowerBound <= time }.map(\.alert)
-                let new = current.filter { !sent.contains($0.text) }
+                let isSame = sent == Set(current.map(\.text))
+                let isRepeated = isSame && lastMessage <= time - Self.repeatInterval
+                lastMessage = isSame && !isRepeated ? lastMessage : time
+                let new = current.filter { isRepeated || !sent.contains($0.text) }
                 if !new.isEmpty {
                     pages.append(Page(at: time, name: Page.name(ofAlerts: new.map(\.labels)), series: new.map(\.text)))
                 }

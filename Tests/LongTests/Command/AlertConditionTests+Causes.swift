@@ -1,0 +1,187 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsulTestSupport
+import Testing
+
+@testable import CommandTests
+@testable import FakeConsulHarness
+
+/// Neither the setup nor the time before the scenario may silently decide a result.
+extension AlertConditionTests {
+    private static let markWeb = #"given { mark = "web"  status = "critical" }"#
+    private static let repairWeb = #"step { at = "10s"  mark = "web"  status = "passing" }"#
+    private static let addOld = #"given { register = "old" }"#
+    private static let pageIsDue = #"expect { that = "pages >= 1"  within = "4m" }"#
+    private static let noPage = #"expect { never = "pages > 0" }"#
+
+    /// The rest of the scenario, the exit status, and a part of the report.
+    private static let setupsThatPage: [([String], Int32, String)] = [
+        ([markWeb, repairWeb, noPage], 0, "PASS"),
+        ([markWeb, noPage], 2, "the setup has left a fault or a failing check"),
+        (
+            [
+                markWeb, repairWeb, #"step "down" { at = "1m"  mark = "web"  status = "critical" }"#,
+                #"expect { after = "down"  that = "pages >= 1"  within = "4m" }"#,
+            ], 0, "not in a control run"
+        ),
+        (
+            [
+                markWeb, #"step { after = "pages >= 1"  mark = "web"  status = "passing" }"#,
+                #"expect { that = "instances of web = 1"  within = "1m" }"#,
+            ], 2, "got 0"
+        ),
+        ([markWeb, pageIsDue], 3, "make the cause a step"),
+        ([addOld, pageIsDue], 3, "make the cause a step"),
+        ([#"given { crash = "s2" }"#, pageIsDue], 3, "make the cause a step"),
+        ([markWeb, #"step { at = "1s"  put = "a" }"#, pageIsDue], 2, "if a given block causes it"),
+        ([addOld, #"step { at = "10s"  deregister = "old" }"#, noPage], 2, "if a given block causes it"),
+        ([addOld, #"step { after = "alerts > 0"  deregister = "old" }"#], 0, "became true before the scenario"),
+        ([addOld, #"step { after = "pages > 0"  deregister = "old" }"#], 0, "can delay later pages"),
+    ]
+
+    private func runWithExporter(_ blocks: [String], rule: String) async throws -> BuiltCommand.Outcome {
+        let start = #"prometheus { rules = ["a.yml"]  exporter = true }  given { register = "web" }"#
+        write(([start] + blocks).joined(separator: "\n"), rule)
+        return try await BuiltCommand.run(["scenario", "run", folder.path + "/a.hcl", "-seed", "1"])
+    }
+
+    @Test(arguments: setupsThatPage)
+    func setup_isNoCauseOfAPage(blocks: [String], status: Int32, text: String) async throws {
+        let passing = #"consul_health_service_status{status="passing""#
+        let expression = #"\#(passing)} == 0 or \#(passing),service_name!="web"} > 0"#
+        let outcome = try await runWithExporter(blocks, rule: "{alert: Unhealthy, expr: '\(expression)', for: 2m}")
+        expectEqual(outcome.status, status, "\(outcome)")
+        expect(outcome.output, contains: text)
+    }
+
+    @Test(
+        .enabled(if: TestSystem.permitsTracing),
+        arguments: [(#"TCP = "localhost:8500"  Interval = "1m""#, 0), (#"TTL = "1h""#, 3)] as [(String, Int32)]
+    )
+    func setup_withANewCheck_onlyFailsIfNoProbeIsDue(check: String, status: Int32) async throws {
+        let outcome = try await runWithHistory(
+            #"given { request = "PUT /v1/agent/service/register"  body = { Name = "db"  Check = { \#(check) } } }"#
+        )
+        expectEqual(outcome.status, status, "\(outcome)")
+    }
+
+    private static let heartbeat = """
+        receiver "beat" { pages = false }
+        program "b" { command = "while sleep 30; do curl -sd up http://beat/; done" }
+        """
+
+    @Test(
+        .enabled(if: TestSystem.permitsTracing),
+        arguments: [("", ">= 5", 3), ("", "<= 4", 3), ("", ">= 2", 0), (#"at = "1ms""#, ">= 5", 2)]
+            as [(String, String, Int32)]
+    )
+    func healthyPeriod_decidesNoTotalOfCalls(start: String, bound: String, status: Int32) async throws {
+        let outcome = try await runWithHistory(
+            Self.heartbeat,
+            #"expect { \#(start)  that = "calls of beat \#(bound)" }"#
+        )
+        expectEqual(outcome.status, status, "\(outcome)")
+        expect(outcome.output, contains: "programs started 6m22s early for the alerts")
+    }
+
+    @Test(.enabled(if: TestSystem.permitsTracing), arguments: [("1", 0), ("2", 3)] as [(String, Int32)])
+    func scrapeShift_decidesNoTotal(seed: String, status: Int32) async throws {
+        let scenario = """
+            duration = "20s"
+            receiver "beat" { pages = false }
+            program "b" { command = "curl -s $CONSUL_HTTP_ADDR/v1/kv/a; while sleep 10; do curl -sd up http://beat/; done" }
+            expect { that = "calls of beat <= 3" }
+            """
+        write(scenario, Self.down)
+        let outcome = try await BuiltCommand.run(["scenario", "run", folder.path + "/a.hcl", "-seed", seed])
+        expectEqual(outcome.status, status, "\(outcome)")
+    }
+
+    @Test(
+        .enabled(if: TestSystem.permitsTracing),
+        arguments: [
+            (
+                #"probe "p" { of = "app"  output = "ready" }  step { after = "lines of p >= 1"  put = "b" }"#,
+                "became true"
+            ),
+            (#"step { after = "value of phase = early"  put = "b" }"#, "it may only have been true in"),
+            (#"expect { that = "value of phase = late"  within = "10s" }"#, "from the start, after the 6m22s"),
+            (#"program "j" { job = true  command = "true" }"#, "j-1 may have set something up"),
+            (#"program "j" { job = true  after = "app"  command = "true" }"#, "j-1 may have set something up"),
+        ]
+    )
+    func healthyPeriod_isNamed_ifProgramsHaveMovedOn(blocks: String, text: String) async throws {
+        let put = "curl -sXPUT $CONSUL_HTTP_ADDR/v1/kv/phase -d"
+        let outcome = try await runWithHistory(blocks, command: "echo ready; \(put) early; sleep 60; \(put) late")
+        expect(outcome.output, contains: text)
+    }
+
+    @Test(.enabled(if: TestSystem.permitsTracing))
+    func retriedCall_meetsAnExactCount() async throws {
+        let scenario = """
+            receiver "pager" { pages = false }
+            program "m" { command = "sleep 20; until curl -sfd a http://pager/; do sleep 5; done; sleep 60; curl -sd b http://pager/; sleep 9999" }
+            step { crash = "pager"  for = "30s" }
+            step "x" { at = "1s"  crash = "s2"  for = "1m" }
+            duration = "2m"
+            expect { during = "x"  always = "calls of pager <= 1" }
+            """
+        write(scenario, Self.down)
+        let outcome = try await BuiltCommand.run(["scenario", "run", folder.path + "/a.hcl", "-seed", "1"])
+        expectEqual(outcome.status, 0, "\(outcome)")
+    }
+
+    /// The monitor's command, the rest of the scenario, the exit status, and a part of the report.
+    private static let earlyCalls: [(String, String, Int32, String)] = [
+        ("curl -sd up http://beat/", #"expect { that = "calls of beat >= 1" }"#, 0, "PASS"),
+        ("sleep 30; curl -sd up http://beat/", #"expect { that = "calls of beat >= 1" }"#, 3, "healthy period"),
+        (
+            "sleep 30; curl -sd up http://beat/", #"expect { at = "1ms"  that = "calls of beat >= 1" }"#, 2,
+            "the last one came 5m"
+        ),
+        (
+            "while sleep 10; do curl -sd up http://beat/; done",
+            #"step { at = "0s"  crash = "app" }  expect { that = "calls of beat >= 1" }"#, 3, "healthy period"
+        ),
+    ]
+
+    @Test(.enabled(if: TestSystem.permitsTracing), arguments: earlyCalls)
+    func heartbeat_beforeTheScenario(command: String, blocks: String, status: Int32, text: String) async throws {
+        let outcome = try await runWithHistory(#"receiver "beat" { pages = false }"#, blocks, command: command)
+        expectEqual(outcome.status, status, "\(outcome)")
+        expect(outcome.output, contains: text)
+    }
+
+    @Test func page_isRepeatedAfterFourHours() async throws {
+        let scenario = """
+            prometheus { rules = ["a.yml"] }
+            step { crash = "s2"  for = "250m" }
+            expect { that = "pages = 2" }
+            """
+        write(scenario, Self.down)
+        let outcome = try await BuiltCommand.run(["scenario", "run", folder.path + "/a.hcl", "-seed", "1"])
+        expectEqual(outcome.status, 0, "\(outcome)")
+    }
+
+    @Test func step_thatWaitsForAnUntestableAlert_isNoFailure() async throws {
+        let outcome = try await runWithExporter(
+            [#"step { after = "alerts > 0"  put = "a" }"#],
+            rule: #"{alert: Few, expr: 'count(consul_health_service_status{status="passing"}) < 3'}"#
+        )
+        expectEqual(outcome.status, 3, "\(outcome)")
+        expect(outcome.output, contains: "make its cause in a given block a step")
+    }
+
+    @Test(.enabled(if: TestSystem.permitsTracing), arguments: [(6, true), (9999, false)])
+    func program_thatWentSilentInTheHealthyPeriod_getsAWarning(polls: Int, isWarned: Bool) async throws {
+        let outcome = try await runWithHistory(
+            """
+            program "w" {
+              command = "for i in $(seq \(polls)); do curl -s $CONSUL_HTTP_ADDR/v1/status/leader; sleep 9; done; sleep 9999"
+            }
+            """,
+            #"step { at = "10s"  put = "a" }"#
+        )
+        expectEqual(outcome.output.contains("w-1 sent its last request before the scenario"), isWarned, "\(outcome)")
+    }
+}
