@@ -218,6 +218,9 @@ final class ControlRuns: Sendable {
         _ perform: Perform
     ) throws(FakeConsulError) {
         let end = check.window.end
+        // A heartbeat resumes after the step.
+        guard try !isHeartbeat(check, in: run, for: end + Self.tolerance, perform) else { return }
+
         let later = run.scenario.steps.indices.filter { other in
             let start = run.start(ofStep: other) ?? Window.never
             return start > end || start == end && !run.scenario.steps[other].action.isHeal

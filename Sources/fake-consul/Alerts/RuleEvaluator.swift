@@ -283,6 +283,14 @@ final class RuleEvaluator: AlertEvaluator {
         guard hasPagingSeverity(alert) else {
             return "\(name) fired, but with the severity \(GoQuote.quote(alert.labels["severity"] ?? ""))"
         }
+        let hasEarlierAlert = periods.contains {
+            $0.alert.isFiring && $0.alert.labels["alertname"] == alert.labels["alertname"]
+                && $0.time.lowerBound < period.lowerBound && $0.time.upperBound > period.lowerBound - Self.groupInterval
+        }
+        guard !hasEarlierAlert else {
+            return "\(name) fired, but after an earlier alert of that name, it may wait for the group_interval of "
+                + brief(Self.groupInterval)
+        }
         guard length(period) <= rules.options.groupWait else { return nil }
         return "\(name) fired for \(brief(length(period))), but group_wait is \(brief(rules.options.groupWait))"
     }

@@ -30,6 +30,12 @@ extension AlertConditionTests {
                 #"expect { that = "instances of web = 1"  within = "1m" }"#,
             ], 2, "got 0"
         ),
+        (
+            [
+                markWeb, #"step "next" { at = "3m"  register = "old" }"#,
+                #"expect { after = "next"  that = "pages >= 1"  within = "3m" }"#,
+            ], 2, "group_interval"
+        ),
         ([markWeb, pageIsDue], 3, "make the cause a step"),
         ([addOld, pageIsDue], 3, "make the cause a step"),
         ([#"given { crash = "s2" }"#, pageIsDue], 3, "make the cause a step"),
@@ -131,6 +137,8 @@ extension AlertConditionTests {
         expectEqual(outcome.status, 0, "\(outcome)")
     }
 
+    private static let stepAtZero = #"step "a" { at = "0s"  crash = "s3" }  expect { after = "a"  "#
+
     /// The monitor's command, the rest of the scenario, the exit status, and a part of the report.
     private static let earlyCalls: [(String, String, Int32, String)] = [
         ("curl -sd up http://beat/", #"expect { that = "calls of beat >= 1" }"#, 0, "PASS"),
@@ -138,6 +146,17 @@ extension AlertConditionTests {
         (
             "sleep 30; curl -sd up http://beat/", #"expect { at = "1ms"  that = "calls of beat >= 1" }"#, 2,
             "the last one came 5m"
+        ),
+        ("curl -sd up http://beat/", stepAtZero + #"that = "calls of beat >= 1"  within = "20s" }"#, 2, "got 0"),
+        ("curl -sd up http://beat/", stepAtZero + #"never = "calls of beat > 0" }"#, 0, "PASS"),
+        (
+            "echo up", #"probe "p" { of = "app"  output = "up" } "# + stepAtZero + #"that = "lines of p >= 1" }"#, 2,
+            "got 0"
+        ),
+        (
+            "while sleep 5; do curl -sfm1 localhost:8500/v1/agent/self -o /dev/null && curl -sd $(mktemp -u) http://beat/; done",
+            #"step "a" { at = "1s"  crash = "agent:app-1"  for = "20s" }  expect { during = "a"  never = "calls of beat > 0" }"#,
+            0, "20 seconds, last value 0\n"
         ),
         (
             "while sleep 10; do curl -sd up http://beat/; done",
