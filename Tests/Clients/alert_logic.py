@@ -176,6 +176,7 @@ def check_slow_rules_in_real_prometheus():
 
 def check_rejection_beside_real_prometheus(block, message):
     with copy_of_examples() as folder:
+        write_rules(folder, [{"alert": "Slow", "expr": 'avg_over_time(up{job="consul"}[5m]) < 0.7'}])
         file = folder / "pipeline/monitor.hcl"
         file.write_text(f'{file.read_text()}\n{block}\nstep {{ crash = "s2" }}\n')
         result = subprocess.run(
