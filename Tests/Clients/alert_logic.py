@@ -176,7 +176,8 @@ def check_slow_rules_in_real_prometheus():
 
 def check_rejection_beside_real_prometheus(block, message):
     with copy_of_examples() as folder:
-        write_rules(folder, [{"alert": "Slow", "expr": 'avg_over_time(up{job="consul"}[5m]) < 0.7'}])
+        expression = 'avg_over_time(up{job="consul"}[5m]) < 0.7'
+        write_rules(folder, [{"alert": "Slow", "expr": expression}])
         file = folder / "pipeline/monitor.hcl"
         file.write_text(f'{file.read_text()}\n{block}\nstep {{ crash = "s2" }}\n')
         result = subprocess.run(

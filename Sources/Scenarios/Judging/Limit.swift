@@ -304,8 +304,8 @@ extension Limit {
                 + "A total or your own `command` is inconclusive if that time changes its result. A job that has not "
                 + "finished before that period is an error. If a check, a lock or a token of the setup expires early, "
                 + "later results are inconclusive. If a running program has not renewed its own, a failure counts, and "
-                + "a warning names it. A warning also names a condition in `after` that was true before the scenario, "
-                + "a page that a `given` block may have caused in that period, a program that has fallen silent in it, and "
+                + "a warning names it. A warning also names a probe, a total or a page that has met an `after` before the "
+                + "scenario, a page that a `given` block may have caused, a program that has stopped using Consul, and "
                 + "a job whose work in another program may have expired"
         )
     )

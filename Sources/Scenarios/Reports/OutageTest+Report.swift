@@ -62,7 +62,8 @@ extension OutageTest {
 
     /// The doubts about a monitor's calls. Those about rules are in their notes.
     package var warnings: [String] {
-        rows.filter { $0.shown.scenario.alertRules == nil }.flatMap { $0.shown.checks[0].warnings }.unique.filter(
+        let ofPrograms = rows.filter { $0.shown.scenario.alertRules == nil }.flatMap { $0.shown.checks[0].warnings }
+        return (rows.compactMap(\.shown.alerts?.assumption) + ofPrograms).unique.filter(
             isRelevant
         )
     }

@@ -43,7 +43,8 @@ final class ExpectationCheck {
     /// Notices the start of the expectation, and the end of its step.
     func update() {
         if start == nil, source?.isAvailable != false, let time = triggerTime {
-            let includesWarmUp = time == .zero && trigger.step == nil
+            let hasStart = run.scenario.expectations[index].at != nil || trigger.step != nil || trigger.condition != nil
+            let includesWarmUp = time == .zero && !hasStart
             let countsFrom = source?.countingStart(after: trigger, at: time) ?? time
             start = (time, includesWarmUp ? nil : countsFrom)
         }

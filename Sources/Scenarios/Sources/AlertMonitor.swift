@@ -57,6 +57,8 @@ package struct AlertSummary: Sendable {
     package var notes: [String: String] = [:]
     /// Each job with its targets, as lines for a report.
     package var targets: [String] = []
+    /// An assumption about the targets that can decide any result; nil if there is none.
+    package var assumption: String?
     /// The charts of an HTML report; empty if there is none.
     package var charts: [JSONValue] = []
 

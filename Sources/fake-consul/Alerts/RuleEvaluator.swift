@@ -357,6 +357,13 @@ final class RuleEvaluator: AlertEvaluator {
         )
         summary.names = rules.alerts.map(\.rule.name).unique
         summary.targets = log.coverage.mapping
+        if testbed.datacenters.count > 1,
+            let job = rules.options.scraping.jobs.first(where: { !$0.assumedRoles.isEmpty })
+        {
+            summary.assumption =
+                "the job \(job.name) only scrapes \(testbed.agents[0].datacenter). If your Prometheus scrapes the other "
+                + "datacenters too, pass a configuration that lists its targets"
+        }
         summary.charts = rules.options.keepsCharts ? charts().map { $0.json(countingFrom: start) } : []
         for alert in rules.alerts {
             let estimate = alert.inputs.selectors.compactMap(\.metric).first {

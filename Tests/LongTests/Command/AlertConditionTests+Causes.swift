@@ -148,6 +148,8 @@ extension AlertConditionTests {
             "the last one came 5m"
         ),
         ("curl -sd up http://beat/", stepAtZero + #"that = "calls of beat >= 1"  within = "20s" }"#, 2, "got 0"),
+        ("curl -sd up http://beat/", #"expect { at = "0s"  that = "calls of beat >= 1" }"#, 2, "got 0"),
+        ("curl -sd up http://beat/", #"expect { after = "index >= 1"  that = "calls of beat >= 1" }"#, 2, "got 0"),
         ("curl -sd up http://beat/", stepAtZero + #"never = "calls of beat > 0" }"#, 0, "PASS"),
         (
             "echo up", #"probe "p" { of = "app"  output = "up" } "# + stepAtZero + #"that = "lines of p >= 1" }"#, 2,
@@ -180,6 +182,17 @@ extension AlertConditionTests {
         write(scenario, Self.down)
         let outcome = try await BuiltCommand.run(["scenario", "run", folder.path + "/a.hcl", "-seed", "1"])
         expectEqual(outcome.status, 0, "\(outcome)")
+    }
+
+    @Test(arguments: [("dc1=3", false), ("dc1=3,dc2=3", true)])
+    func defaultJob_saysWhichDatacenterItScrapes(datacenters: String, isWarned: Bool) async throws {
+        write(#"datacenters = "\#(datacenters)"  prometheus { rules = ["a.yml"] } "# + Self.noPage, Self.down)
+        let file = ["scenario", "run", folder.path + "/a.hcl"]
+        let rules = ["alerts", "test", folder.path + "/a.yml", "-only", "election", "-datacenters", datacenters]
+        for command in [file, rules] {
+            let outcome = try await BuiltCommand.run(command + ["-seed", "1"])
+            expectEqual(outcome.output.contains("only scrapes dc1"), isWarned, "\(outcome)")
+        }
     }
 
     @Test func step_thatWaitsForAnUntestableAlert_isNoFailure() async throws {
