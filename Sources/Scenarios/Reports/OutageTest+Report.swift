@@ -60,12 +60,10 @@ extension OutageTest {
     /// Each job with its targets.
     package var scrapeTargets: [String] { rows.first?.shown.alerts?.targets ?? [] }
 
-    /// The doubts about a monitor's calls. Those about rules are in their notes.
+    /// The doubts about the scraped targets, and about a monitor's calls. Those about rules are in their notes.
     package var warnings: [String] {
         let ofPrograms = rows.filter { $0.shown.scenario.alertRules == nil }.flatMap { $0.shown.checks[0].warnings }
-        return (rows.compactMap(\.shown.alerts?.assumption) + ofPrograms).unique.filter(
-            isRelevant
-        )
+        return (rows.compactMap(\.shown.alerts?.assumption) + ofPrograms).unique.filter(isRelevant)
     }
 
     /// That nothing has called a receiver in one run says little if other runs have pages.

@@ -63,31 +63,40 @@ final class AlertDelay {
         earlyTriggers += triggers.filter(holds)
     }
 
+    /// Nil until the delay has ended, and if it has taken no time.
+    var time: Range<Instant>? {
+        guard let start, let length, length > .zero else { return nil }
+        return start..<start + length
+    }
+
     private func holds(_ condition: Condition) -> Bool {
         run.sources[condition].record()
         return condition.threshold.holds(for: run.sources.latestSample(of: condition))
     }
 
+    /// Returns true if a page has come between the start of the delay and that of the scenario.
+    private func isEarly(_ page: Page) -> Bool {
+        start.map { page.at > $0 && page.at <= run.startedAt } ?? false
+    }
+
     /// Returns true if the pages, the calls or the alerts of the delay have met a condition.
     private func hasPaged(for condition: Condition) -> Bool {
-        guard let start, let source = run.sources[condition] as? any PagingSource else { return false }
+        guard let source = run.sources[condition] as? any PagingSource else { return false }
 
-        let count = source.pages.count { $0.at > start && $0.at <= run.startedAt }
+        let count = source.pages.count(where: isEarly)
         return condition.threshold.holds(for: Sample(number: Double(count)))
             && !condition.threshold.holds(for: Sample(number: 0))
     }
 
     /// The ways in which the delay can have changed the run. Alerts are evaluated late, so read it at the end.
     var warnings: [String] {
-        guard run.hasBegun, let length, length > .zero else { return [] }
+        guard run.hasBegun, let length = run.healthyPeriod?.length else { return [] }
 
         let time = "before the scenario, while the alerts got their data for \(length.roughText)"
         var texts = (earlyTriggers + run.resolved.startConditions.filter(hasPaged)).map {
             "\($0.text) became true \(time), so whatever waits for it may come at the wrong moment"
         }
-        if let start, !run.scenario.given.isEmpty,
-            let page = PageSource(in: run).pages.first(where: { $0.at > start && $0.at <= run.startedAt })
-        {
+        if !run.scenario.given.isEmpty, let page = PageSource(in: run).pages.first(where: isEarly) {
             texts.append("\(page.text) came \(time), and can delay later pages" + Self.givenAdvice)
         }
         if !run.scenario.steps.isEmpty {
@@ -121,7 +130,7 @@ final class AlertDelay {
     /// Explains a page that needs no step; nil if the setup can't have caused it.
     var causeOfPages: String? {
         guard !run.hasFaultySetup else { return "the setup has left a fault or a failing check" + Self.givenAdvice }
-        guard let length, length > .zero, !run.scenario.given.isEmpty else { return nil }
+        guard let length = run.healthyPeriod?.length, !run.scenario.given.isEmpty else { return nil }
         return "the alerts got their data for \(length.roughText) after the setup" + Self.givenAdvice
     }
 

@@ -186,8 +186,7 @@ final class ControlRuns: Sendable {
         for length: Duration,
         _ perform: Perform
     ) throws(FakeConsulError) -> Bool {
-        let receiver = run.scenario.receivers.first { $0.name == check.condition.subject }
-        guard check.condition.measure == .calls, receiver?.pages == false else { return false }
+        guard run.scenario.reachesNoPerson(check.condition) else { return false }
 
         let control = try outcome(of: check, in: run, without: Array(run.scenario.steps.indices), for: length, perform)
         let start = check.window.countsFrom.map { run.startedAt + $0 }
@@ -333,6 +332,11 @@ extension ScenarioRun {
 }
 
 extension Scenario {
+    /// Returns true if a condition counts the calls of a receiver that doesn't page.
+    func reachesNoPerson(_ condition: Condition) -> Bool {
+        condition.measure == .calls && receivers.contains { $0.name == condition.subject && !$0.pages }
+    }
+
     fileprivate func name(ofStep step: Int) -> String {
         steps[step].name.isEmpty ? "step \(step + 1)" : "the step " + GoQuote.quote(steps[step].name)
     }

@@ -277,9 +277,7 @@ final class ExpectationCheck {
             run.programs?.command == nil, run.faultFilter == nil
         else { return [] }
 
-        let mayBeHeartbeat =
-            expected.condition.measure == .calls
-            && scenario.receivers.contains { $0.name == expected.condition.subject && !$0.pages }
+        let mayBeHeartbeat = scenario.reachesNoPerson(expected.condition)
         let text = "no step causes it, and a control run can't leave out a given block; make the cause a step"
         return mayBeHeartbeat ? [] : [Gap(.all, LimitEncounter(.controlRuns, text))]
     }

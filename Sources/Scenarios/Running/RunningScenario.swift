@@ -48,7 +48,7 @@ package final class RunningScenario {
     private(set) var alerts: AlertMonitor?
     private(set) var realAlerts: AlertSummary?
     private(set) var realRuleTimes = RuleTimes()
-    private(set) var healthyPeriod: HealthyPeriod?
+    var healthyPeriod: HealthyPeriod? { alertDelay.time.map(HealthyPeriod.init) }
     private(set) lazy var alertDelay = AlertDelay(in: self)
     /// The checks that the `given` blocks have made fail, and that no program has repaired when all are ready.
     private var failingChecksOfSetup: Set<ClusterInspector.CheckKey> = []
@@ -298,7 +298,6 @@ package final class RunningScenario {
 
     private func startCommand() {
         if let length = alertDelay.elapsed, length > .zero {
-            healthyPeriod = HealthyPeriod(time: testbed.now - length..<testbed.now)
             checks.forEach { $0.endHealthyPeriod() }
         }
         alertDelay.end()
