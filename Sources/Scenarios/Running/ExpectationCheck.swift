@@ -43,13 +43,22 @@ final class ExpectationCheck {
     /// Notices the start of the expectation, and the end of its step.
     func update() {
         if start == nil, source?.isAvailable != false, let time = triggerTime {
-            let hasStart = run.scenario.expectations[index].at != nil || trigger.step != nil || trigger.condition != nil
-            let includesWarmUp = time == .zero && !hasStart
+            let includesWarmUp = time == .zero && mayStartBeforeScenario
             let countsFrom = source?.countingStart(after: trigger, at: time) ?? time
             start = (time, includesWarmUp ? nil : countsFrom)
         }
         if start != nil, stepEnd == nil, let step = trigger.enclosingStep, run.steps.hasEnded(step) {
             stepEnd = run.now
+        }
+    }
+
+    /// A condition that is true at once has become true at an unknown time. The earlier events may therefore violate an
+    /// upper limit, but they can't meet a lower one.
+    private var mayStartBeforeScenario: Bool {
+        switch trigger {
+        case .at: run.scenario.expectations[index].at == nil
+        case .when: expected?.expectation.hasUpperLimit ?? true
+        case .afterStep, .during: false
         }
     }
 

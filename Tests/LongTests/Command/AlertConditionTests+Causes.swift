@@ -173,6 +173,16 @@ extension AlertConditionTests {
         expect(outcome.output, contains: text)
     }
 
+    @Test(.enabled(if: TestSystem.permitsTracing))
+    func line_afterAConditionThatWasTrueBeforeTheScenario_breaksAnUpperLimit() async throws {
+        let outcome = try await runWithHistory(
+            #"probe "ready" { of = "app"  output = "ready" }  probe "fatal" { of = "app"  output = "fatal" }"#,
+            #"expect { after = "lines of ready >= 1"  never = "lines of fatal > 0" }"#,
+            command: "echo ready; sleep 1; echo fatal"
+        )
+        expectEqual(outcome.status, 2, "\(outcome)")
+    }
+
     @Test func page_isRepeatedAfterFourHours() async throws {
         let scenario = """
             prometheus { rules = ["a.yml"] }
