@@ -22,6 +22,9 @@ struct Expectation {
     var acceptsZero: Bool { accepts(0) }
     /// True if a high enough number violates it.
     var hasUpperLimit: Bool { threshold.unit != .text && !accepts(.infinity) }
+    var forbidsAnyEvent: Bool { acceptsZero && !accepts(1) }
+    /// True if a total only has to be zero, or only has to be more than that.
+    var isAboutAnyEvent: Bool { forbidsAnyEvent || !acceptsZero && accepts(1) && !hasUpperLimit }
 
     func accepts(_ number: Double) -> Bool {
         threshold.unit != .text && threshold.holds(for: number) == hasToHold

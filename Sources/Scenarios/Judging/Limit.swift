@@ -27,6 +27,8 @@ package struct Limit: Sendable, Equatable {
         case rejected(cure: String)
         /// The run notices it. These results of the series with these inputs are then inconclusive.
         case noticed(String, Inputs = [], Gap.Results = [])
+        /// The run notices it. It changes the state of the cluster, so any later result is inconclusive.
+        case lasting(String)
         /// It can only make a program fail. A failure is inconclusive, unless the series had worked at a later step.
         case obstacle
         /// It can't make a verdict wrong, for this reason.
@@ -282,7 +284,10 @@ extension Limit {
         "late pages",
         "A run doesn't know how late a program pages. Without a `duration`, it waits for ten minutes, or for two in real "
             + "time. It waits longer if a real Prometheus has a rule with a long `for`.",
-        .noticed("A warning says if silence was observed for less than that time after the last fault")
+        .noticed(
+            "A warning says if silence was observed for less than that time after the last fault. "
+                + "A total of calls is inconclusive if heartbeats in that time change its result"
+        )
     )
     static let longTTLs = Limit(
         "long TTLs",
@@ -299,7 +304,7 @@ extension Limit {
         "healthy period",
         "With alert rules, the programs and the loads also run during the healthy period before the scenario, which can "
             + "take many minutes.",
-        .noticed(
+        .lasting(
             "The report says how long they ran. "
                 + "A total or your own `command` is inconclusive if that time changes its result. A job that has not "
                 + "finished before that period is an error. If a check, a lock or a token of the setup expires early, "

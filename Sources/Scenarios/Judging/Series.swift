@@ -174,9 +174,9 @@ struct Gap {
 
 /// The period for which an expectation applies. It includes its start, but not its end.
 struct Window {
-    let start: Duration
+    private(set) var start: Duration
     var end: Duration
-    /// The time from which events count; nil to include those before the scenario's start.
+    /// The time from which events count; nil to count all, including those before the scenario's start.
     var countsFrom: Duration?
     /// True if it ends with a step. Nothing that happens afterwards can then meet the expectation.
     var isStep = false
@@ -195,5 +195,14 @@ struct Window {
         self.start = start
         self.end = end
         countsFrom = start
+    }
+
+    /// True if events from before the scenario count.
+    var includesEarlyEvents: Bool { countsFrom.map { $0 < .zero } ?? true }
+
+    func starting(at time: Duration) -> Window {
+        var window = self
+        window.start = time
+        return window
     }
 }

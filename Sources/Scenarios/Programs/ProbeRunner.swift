@@ -41,6 +41,8 @@ final class ProbeRunner {
     /// True once a sample has passed, or had a matching line.
     private(set) var hasMatched = false
     private(set) var hasHadValue = false
+    /// The times of the matching lines of output.
+    private(set) var outputTimes: [Instant] = []
     /// For each replica's index, the times at which it began or ceased to pass.
     private(set) var changes: [Int: [(at: Instant, isPassing: Bool)]] = [:]
 
@@ -54,7 +56,6 @@ final class ProbeRunner {
     private var openRounds: [Round] = []
     private var unpublishedRounds: [Round] = []
     private var hasIncompleteText = false
-    private var outputLineCount = 0
 
     private static let maxEvents = 4_000_000
 
@@ -98,7 +99,7 @@ final class ProbeRunner {
 
     /// The matching lines of all replicas: those of the output so far, or else those of the latest samples.
     var lineCount: Int {
-        probe.readsOutput ? outputLineCount : targets.reduce(0) { $0 + ($1.latest?.matchingLines ?? 0) }
+        probe.readsOutput ? outputTimes.count : targets.reduce(0) { $0 + ($1.latest?.matchingLines ?? 0) }
     }
 
     /// The time up to which `events` has the results of all samples.
@@ -137,14 +138,14 @@ final class ProbeRunner {
 
     // MARK: Sampling
 
-    func record(line: String, of replica: Int) {
+    func record(line: String, of replica: Int, at time: Instant) {
         guard case .output(let text) = probe.source, text.isEmpty || line.contains(text),
             let position = targets.firstIndex(where: { $0.index == replica })
         else { return }
 
         targets[position].latestLine = (line, targets[position].replica.process?.incarnation)
         if probe.test(Replica.Reading(text: line)).failure == nil {
-            outputLineCount += 1
+            outputTimes += outputTimes.count <= RunningScenario.maxSamples ? [time] : []
             hasMatched = true
             run.changed()
         }

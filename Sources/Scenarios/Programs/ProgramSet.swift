@@ -21,6 +21,8 @@ final class ProgramSet {
     let context: Context
     private(set) var replicas: [Replica] = []
     private(set) var probes: [ProbeRunner] = []
+    /// Printing takes no virtual time, so each line gets a nanosecond to keep its place in the order.
+    private var lastLineTime: Instant
     private(set) var rules: RuleChecker?
     /// The states of each replica's process.
     private(set) var states: [[(since: Instant, phase: AgentPhase)]]
@@ -78,6 +80,7 @@ final class ProgramSet {
         self.run = run
         programs = run.scenario.programs.flatMap { Array(repeating: $0, count: $0.replicas) }
         states = programs.map { _ in [] }
+        lastLineTime = run.testbed.now
         log = ProgramLog(keepsHistory: run.scenario.readsHistory)
         startReceivers()
         testbed.exporterToken = scenario.prometheus?.token ?? scenario.token
@@ -411,8 +414,9 @@ final class ProgramSet {
 
     private func record(line: String, of index: Int) {
         log.record(line: line, of: replicas[index].name, at: testbed.now)
+        lastLineTime = max(testbed.now, lastLineTime + .nanoseconds(1))
         for probe in probes {
-            probe.record(line: line, of: index)
+            probe.record(line: line, of: index, at: lastLineTime)
         }
     }
 

@@ -48,7 +48,10 @@ final class AlertDelay {
         }
     }
 
+    /// Only the first call counts.
     func begin() {
+        guard start == nil else { return }
+
         start = run.testbed.now
         run.observer.onExpiry = { [weak self] in self?.record($0) }
         // The index only grows, but a program may have left the phase that its step was meant for.

@@ -19,6 +19,8 @@ struct PageCheck: Sendable {
     let otherCause: (text: String, effect: Gap.Effect)?
     /// See `RunningScenario.hasFaultySetup`.
     let hasFaultySetup: Bool
+    /// The time from which the window only waits for late pages; nil if it doesn't.
+    let waitStart: Duration?
     /// After the control run of an expected page, only those that its step has caused.
     var pages: [Page]
 
@@ -40,6 +42,17 @@ struct PageCheck: Sendable {
             mode: expectation.mode,
             threshold: Threshold(comparison: .atLeast, bound: .number(1, .count))
         )
+    }
+
+    /// Judges its window as if only some of its pages had come.
+    fileprivate func judge(_ expectation: Expectation, countingOnly pages: [Page], in run: ScenarioRun) -> Judgement {
+        // An alert that still fires counts from the start of the window.
+        let start = window.countsFrom.map { run.startedAt + $0 }
+        let events = pages.map { RequestEvent(at: max($0.at, min($0.until, start ?? $0.at)) - run.startedAt) }
+        var series = Series(.events(events, .count), completeUntil: Window.never)
+        series.isDelayed = true
+        series.hasEnded = true
+        return Judge.judge(expectation, series, in: window)
     }
 }
 
@@ -112,6 +125,7 @@ final class ControlRuns: Sendable {
     func check(_ run: inout ScenarioRun, performing perform: Perform) throws(FakeConsulError) {
         run.warnings.removeAll { $0 == Self.absence }
         for (position, check) in run.pageChecks.enumerated() {
+            try discountHeartbeats(of: check, &run, perform)
             switch Self.kind(for: check, in: run) {
             case .cause(let steps)?: try checkCause(of: position, steps, &run, perform)
             case .silence(let step)?: try checkSilence(of: check, step, &run, perform)
@@ -145,11 +159,7 @@ final class ControlRuns: Sendable {
 
         let start = run.startedAt + (check.window.countsFrom ?? .zero)
         let own = check.pages.subtracting(control.pages, from: start)
-        let events = own.map { RequestEvent(at: max($0.at, start) - run.startedAt) }
-        var series = Series(.events(events, .count), completeUntil: Window.never)
-        series.isDelayed = true
-        series.hasEnded = true
-        var result = Judge.judge(check.expectationOfOwnPages, series, in: check.window)
+        var result = check.judge(check.expectationOfOwnPages, countingOnly: own, in: run)
 
         run.pageChecks[position].pages = own
         if result.verdict.isPass {
@@ -157,6 +167,13 @@ final class ControlRuns: Sendable {
             if result.longest > run.checks[check.index].longest {
                 result.warnings = run.checks[check.index].warnings
                 run.checks[check.index] = result
+            }
+            if let page = own.first(where: \.isFreeText),
+                let other = control.pages.first(where: { $0.isFreeText && $0.reportsProblem && $0.at >= start })
+            {
+                run.warnings.append(
+                    "\(other.text) also comes in \(name), so check that \(page.text) is another message"
+                )
             }
             return run.checks[check.index].note("not in " + name)
         }
@@ -193,6 +210,33 @@ final class ControlRuns: Sendable {
         return control.pages.contains { call in start.map { call.at > $0 } ?? true }
     }
 
+    /// Withdraws the verdict on a total if heartbeats have decided it while the run waited for late pages.
+    private func discountHeartbeats(
+        of check: PageCheck,
+        _ run: inout ScenarioRun,
+        _ perform: Perform
+    ) throws(FakeConsulError) {
+        guard let waitStart = check.waitStart, run.problem == nil, run.scenario.reachesNoPerson(check.condition),
+            !check.expectation.isAboutAnyEvent
+        else { return }
+
+        let start = run.startedAt + waitStart
+        let early = check.pages.filter { $0.at < start }
+        func passes(with late: [Page]) -> Bool {
+            check.judge(check.expectation, countingOnly: early + late, in: run).verdict.isPass
+        }
+        let isPass = run.checks[check.index].verdict.isPass
+        guard early.count < check.pages.count, !isPass || !passes(with: []) else { return }
+
+        let (steps, length) = (Array(run.scenario.steps.indices), run.duration + Self.tolerance)
+        let control = try outcome(of: check, in: run, without: steps, for: length, perform)
+        let late = check.pages.subtracting(control.pages, from: start)
+        let text =
+            "that includes \(counted(check.pages.count - early.count - late.count, "call")) after the scenario's end, "
+            + "which also come without any step; set a duration"
+        run.checks[check.index].apply([Gap(passes(with: late) ? .failure : .pass, LimitEncounter(.latePages, text))])
+    }
+
     /// Withdraws or explains a failure if a limit of the simulation, and no step, may have caused its pages.
     private func checkUnwantedPages(
         of check: PageCheck,
@@ -217,9 +261,6 @@ final class ControlRuns: Sendable {
         _ perform: Perform
     ) throws(FakeConsulError) {
         let end = check.window.end
-        // A heartbeat resumes after the step.
-        guard try !isHeartbeat(check, in: run, for: end + Self.tolerance, perform) else { return }
-
         let later = run.scenario.steps.indices.filter { other in
             let start = run.start(ofStep: other) ?? Window.never
             return start > end || start == end && !run.scenario.steps[other].action.isHeal
@@ -228,7 +269,8 @@ final class ControlRuns: Sendable {
         var control = try outcome(of: check, in: run, without: later, for: end + check.pagingTime, perform)
         var late = control.pages.filter { $0.reportsProblem && $0.at >= run.startedAt + end }
         if !late.isEmpty, control.problem == nil {
-            control = try outcome(of: check, in: run, without: later + [step], for: end + check.pagingTime, perform)
+            let length = end + check.pagingTime + Self.tolerance
+            control = try outcome(of: check, in: run, without: later + [step], for: length, perform)
             late = late.subtracting(control.pages, from: run.startedAt + end)
         }
 

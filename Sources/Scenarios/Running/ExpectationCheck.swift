@@ -26,8 +26,8 @@ final class ExpectationCheck {
     private var decidedEnds: [Duration] = []
     /// True if an assertion on the journal was not met when the run healed its last faults.
     private var needsHealing = false
-    /// The indexes of the events in the healthy period of alert rules.
-    private var eventsOfHealthyPeriod = 0..<0
+    /// The time since which the condition in `after` has been true before the scenario; nil if it is false.
+    private var earlyOnset: Instant?
 
     init(_ index: Int, in run: RunningScenario) {
         self.run = run
@@ -40,26 +40,41 @@ final class ExpectationCheck {
 
     // MARK: The windows
 
+    /// Call it after each change between the setup and the scenario.
+    func updateBeforeScenario() {
+        guard let condition = trigger.condition else { return }
+
+        run.sources[condition].record()
+        earlyOnset = run.steps.isTriggered(condition) ? earlyOnset ?? run.testbed.now : nil
+    }
+
     /// Notices the start of the expectation, and the end of its step.
     func update() {
         if start == nil, source?.isAvailable != false, let time = triggerTime {
-            let includesWarmUp = time == .zero && mayStartBeforeScenario
-            let countsFrom = source?.countingStart(after: trigger, at: time) ?? time
-            start = (time, includesWarmUp ? nil : countsFrom)
+            start = (time, countingStart(at: time))
         }
         if start != nil, stepEnd == nil, let step = trigger.enclosingStep, run.steps.hasEnded(step) {
             stepEnd = run.now
         }
     }
 
-    /// A condition that is true at once has become true at an unknown time. The earlier events may therefore violate an
-    /// upper limit, but they can't meet a lower one.
-    private var mayStartBeforeScenario: Bool {
+    /// Returns the time from which events count in a window that opens now; nil to count all.
+    private func countingStart(at time: Duration) -> Duration? {
         switch trigger {
-        case .at: run.scenario.expectations[index].at == nil
-        case .when: expected?.expectation.hasUpperLimit ?? true
-        case .afterStep, .during: false
+        case .at where time == .zero && run.scenario.expectations[index].at == nil:
+            return nil
+        case .when(let condition) where source == nil || source?.series.statistic != nil:
+            // The event that has met a condition doesn't come `after` it.
+            if let line = (run.sources[condition] as? OutputSource)?.time(ofLineThatMeets: condition.threshold) {
+                return line + .nanoseconds(1)
+            }
+            if let earlyOnset, time == .zero {
+                return min(earlyOnset - run.startedAt + .nanoseconds(1), .zero)
+            }
+        default:
+            break
         }
+        return source?.countingStart(after: trigger, at: time) ?? time
     }
 
     private var triggerTime: Duration? {
@@ -238,7 +253,7 @@ final class ExpectationCheck {
             withHealing.safetyEnd = run.convergedAt ?? Window.never
             let wait = main.end..<end
             return linesContinue(after: main)
-                || !run.hasSeenExpiry && passes(in: withHealing) { _, event in !wait.contains(event.at) } == true
+                || !run.hasSeenExpiry && passes(in: withHealing) { !wait.contains($0.at) } == true
         }
 
         var recent = main
@@ -274,6 +289,8 @@ final class ExpectationCheck {
             otherCause: run.programs?.encounters.first { $0.limit == .outsideServer }.map { ($0.text, .inconclusive) }
                 ?? run.alertDelay.causeOfPages.map { ($0, .explanation) },
             hasFaultySetup: run.hasFaultySetup,
+            waitStart: window.isStep || end == run.stepsEndedAt
+                ? nil : [run.stepsEndedAt, run.jobsEnd].compactMap { $0 }.max(),
             pages: source.pages
         )
     }
@@ -335,7 +352,15 @@ final class ExpectationCheck {
         if expiryRole != nil, !window.isStep {
             series.gaps += run.warningsOfLongTTLs
         }
-        return Judge.judge(expectation, series, in: window)
+        let judgement = Judge.judge(expectation, series, in: window)
+        guard case .within = expectation.mode, judgement.verdict.isPass, judgement.longest == .zero,
+            !expectation.acceptsZero, window.includesEarlyEvents, let onset = window.countsFrom
+        else { return judgement }
+
+        // Both conditions were met before the scenario, and the time between them counts.
+        var early = Judge.judge(expectation, series, in: window.starting(at: onset))
+        early.failedAt = early.failedAt.map { max($0, .zero) }
+        return early
     }
 
     private func gaps(
@@ -430,31 +455,14 @@ extension ExpectationCheck {
             || linesContinue(after: window)
     }
 
-    func beginHealthyPeriod() {
-        let first = recordTotal()
-        eventsOfHealthyPeriod = first..<first
-    }
-
-    func endHealthyPeriod() {
-        let first = eventsOfHealthyPeriod.lowerBound
-        eventsOfHealthyPeriod = first..<max(first, recordTotal())
-    }
-
-    /// Returns the number of events so far; zero if the measure is no total.
-    private func recordTotal() -> Int {
-        guard eventsOfTotal != nil else { return 0 }
-
-        source?.record()
-        return eventsOfTotal?.count ?? 0
-    }
-
     /// Withdraws the verdict on a total if the events of the healthy period have decided it.
     private func discountingHealthyPeriod(_ judgement: Judgement, in window: Window) -> Judgement {
-        guard let period = run.healthyPeriod, window.countsFrom == nil,
+        guard let period = run.healthyPeriod, window.includesEarlyEvents,
             let passes = passes(in: window, without: period)
         else { return judgement }
 
-        let advice = #"; add at = "1ms" to leave that time out, or let ready wait for the program's start"#
+        let advice =
+            #"; start the expectation with at = "0s" to leave that time out, or let ready wait for the program's start"#
         let encounter = LimitEncounter(.healthyPeriod, "that includes " + period.text + advice)
         var result = judgement
         result.apply([Gap(passes ? .failure : .pass, encounter)])
@@ -463,33 +471,32 @@ extension ExpectationCheck {
 
     /// - Returns: nil if the period has added nothing to a total, or if the expectation forbids every event.
     private func passes(in window: Window, without period: RunningScenario.HealthyPeriod) -> Bool? {
+        let start = period.time.lowerBound - run.startedAt
+        let time = Window(start: max(start, window.countsFrom ?? start), end: period.time.upperBound - run.startedAt)
         guard case .journal(let match, let expectation) = assertion else {
-            guard let expectation = expected?.expectation, !expectation.forbidsAnyEvent, !eventsOfHealthyPeriod.isEmpty
+            let isInPeriod = { (event: RequestEvent) in event.at >= time.start && event.at < time.end }
+            guard let expectation = expected?.expectation, !expectation.forbidsAnyEvent,
+                eventsOfTotal?.contains(where: isInPeriod) == true
             else { return nil }
 
             // If the other events decide nothing, those of the period have met a lower limit, or exceeded an upper one.
-            return passes(in: window) { index, _ in !eventsOfHealthyPeriod.contains(index) } ?? expectation.acceptsZero
+            return passes(in: window) { !isInPeriod($0) } ?? expectation.acceptsZero
         }
         guard expectation.accepts(0) != true || expectation.accepts(1) == true else { return nil }
 
-        let time = Window(start: period.time.lowerBound - run.startedAt, end: period.time.upperBound - run.startedAt)
         let surplus = run.requestCount(of: match, in: time)
         return surplus == 0 ? nil : expectation.accepts(run.requestCount(of: match, in: window) - surplus)
     }
 
     /// Judges a total with only some of its events; nil if that is inconclusive, or if the measure is no total.
-    private func passes(in window: Window, counting isCounted: (Int, RequestEvent) -> Bool) -> Bool? {
+    private func passes(in window: Window, counting isCounted: (RequestEvent) -> Bool) -> Bool? {
         guard let expectation = expected?.expectation, let events = eventsOfTotal, var series = source?.series,
             case .events(_, let senders, _) = series.samples
         else { return nil }
 
-        series.samples = .events(events.enumerated().filter(isCounted).map(\.element), senders: senders, .count)
+        series.samples = .events(events.filter(isCounted), senders: senders, .count)
         series.hasEnded = true
         let verdict = Judge.judge(expectation, series, in: window).verdict
         return verdict.isPass || verdict.isFailure ? verdict.isPass : nil
     }
-}
-
-extension Expectation {
-    fileprivate var forbidsAnyEvent: Bool { acceptsZero && !accepts(1) }
 }

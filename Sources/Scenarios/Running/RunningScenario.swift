@@ -208,8 +208,18 @@ package final class RunningScenario {
                 receiver.isCounting = true
             }
             alertDelay.endSetup()
+            observeStartsOfExpectations()
             hasCodeUnderTest ? startCodeUnderTest() : waitForScrapePhase()
         }
+    }
+
+    /// The condition in an `after` can become true before the scenario, and the events since then count.
+    private func observeStartsOfExpectations() {
+        guard resolved.expectationStarts.contains(where: { $0.condition != nil }) else { return }
+
+        observer.watchesRequests = resolved.watchesRequests
+        observer.onChange = { [weak self] in self?.checks.forEach { $0.updateBeforeScenario() } }
+        observer.onChange()
     }
 
     private func startCodeUnderTest() {
@@ -237,7 +247,7 @@ package final class RunningScenario {
         guard let job = programs?.unfinishedJob else {
             guard let shift = programs?.scrapeShift, shift > .zero else { return startAlerts() }
 
-            beginHealthyPeriod()
+            alertDelay.begin()
             return after(shift) { [unowned self] in startAlerts() }
         }
         guard scenario.alertRules != nil || realPrometheus != nil else { return startAlerts() }
@@ -260,7 +270,7 @@ package final class RunningScenario {
 
         do {
             alerts = AlertMonitor(try rules.makeEvaluator(for: scenario, on: testbed), in: self)
-            beginHealthyPeriod()
+            alertDelay.begin()
             alerts?.evaluator.start(
                 hasFaults: { [weak self] in self?.hasFaults ?? true },
                 then: { [weak self] in self?.startCommand() }
@@ -276,30 +286,17 @@ package final class RunningScenario {
 
         inspector.readRuleTimes(of: server) { [self] times in
             guard !hasFaults || times.history == .zero else {
-                let text =
-                    "a rule of Prometheus reads the last \(GoDuration.format(times.history)), but a fault or a "
-                    + "failing check in a given block leaves it no history; inject the fault in a step"
+                let text = "a rule of Prometheus " + RuleTimes.lackOfHistory(GoDuration.format(times.history))
                 return abort(because: LimitEncounter(.healthyPeriod, text).text)
             }
 
             realRuleTimes = times
-            beginHealthyPeriod()
+            alertDelay.begin()
             after(times.history) { [unowned self] in startCommand() }
         }
     }
 
-    /// Only the first call counts. The period lasts until `startCommand`.
-    private func beginHealthyPeriod() {
-        guard alertDelay.elapsed == nil else { return }
-
-        checks.forEach { $0.beginHealthyPeriod() }
-        alertDelay.begin()
-    }
-
     private func startCommand() {
-        if let length = alertDelay.elapsed, length > .zero {
-            checks.forEach { $0.endHealthyPeriod() }
-        }
         alertDelay.end()
         guard let programs, let command = programs.command else { return begin() }
         programs.startCommand(command)
@@ -557,9 +554,23 @@ package final class RunningScenario {
             return testbed.after(.seconds(1)) { [self] in awaitConvergence(since: start, lastProblem: lastProblem) }
         }
         if let problem {
-            return end(with: (.notConverged, problem))
+            return end(with: (.notConverged, problem + adviceForStoppedAgent))
         }
         stop(by: deadline)
+    }
+
+    /// The final healing only restarts the agents that a fault has stopped.
+    private var adviceForStoppedAgent: String {
+        let hasOwnAction = scenario.actions.contains { _, action, _ in
+            switch action {
+            case .request, .run: true
+            default: false
+            }
+        }
+        let stopped = testbed.agents.indices.first { [.down, .gone].contains(testbed.state.phase(of: $0).phase) }
+        guard hasOwnAction, let name = stopped.map({ testbed.agents[$0].name }) else { return "" }
+        return
+            #"; if a request or a command has stopped \#(name), use leave = "\#(name)", which the final healing undoes"#
     }
 
     /// Stops the clients and the probes, and checks the invariants.

@@ -2,12 +2,24 @@
 
 import FakeConsul
 
-/// Turns the increases of a counter into events.
+/// The events of a total, on the scenario's clock.
 struct Counter {
-    private var events: [RequestEvent] = []
+    private(set) var events: [RequestEvent] = []
+    /// The times of the events before the scenario, until its clock has started.
+    private var earlyTimes: [Instant] = []
 
-    mutating func record(_ total: Int, at time: Duration) {
-        events += repeatElement(RequestEvent(at: time), count: max(0, total - events.count))
+    /// Adds events. The first call after the scenario's start gives the earlier ones their times.
+    mutating func append(_ times: [Instant], in run: RunningScenario) {
+        guard run.hasBegun else {
+            earlyTimes += times
+            events += times.map { _ in RequestEvent(at: run.sampleTime) }
+            return
+        }
+
+        for (index, time) in earlyTimes.takeAll().enumerated() {
+            events[index] = RequestEvent(at: min(time - run.startedAt, .nanoseconds(-1)))
+        }
+        events += times.map { RequestEvent(at: $0 - run.startedAt) }
     }
 
     func series(completeUntil time: Duration) -> Series {
@@ -45,7 +57,11 @@ final class ElectionSource: SeriesSource {
     var series: Series { counter.series(completeUntil: electionTime) }
 
     func record() {
-        counter.record(run.timeline.elections(in: datacenter), at: electionTime)
+        let count = max(0, run.timeline.elections(in: datacenter) - counter.events.count)
+        counter.append(
+            Array(repeating: run.hasBegun ? run.startedAt + electionTime : run.testbed.now, count: count),
+            in: run
+        )
         leaderlessSince = run.testbed.state.leader(of: datacenter) == nil ? leaderlessSince ?? run.sampleTime : nil
     }
 
@@ -75,10 +91,16 @@ final class OutputSource: SeriesSource {
     }
 
     func record() {
-        let total = run.probe(probe).lineCount
-        if run.hasRoom(forSamples: total) {
-            counter.record(total, at: run.sampleTime)
+        let times = run.probe(probe).outputTimes
+        if run.hasRoom(forSamples: times.count) {
+            counter.append(Array(times[counter.events.count...]), in: run)
         }
+    }
+
+    /// Returns nil unless the number of lines has met the threshold by growing.
+    func time(ofLineThatMeets threshold: Threshold) -> Duration? {
+        let count = (0...counter.events.count).first { threshold.holds(for: Double($0)) } ?? 0
+        return count > 0 ? counter.events[count - 1].at : nil
     }
 
     func gaps(for expectation: Expectation, in window: Window) -> [Gap] {

@@ -44,8 +44,7 @@ struct LimitLog {
     private func gap(of encounter: LimitEncounter, for inputs: Limit.Inputs, in window: Window) -> Gap? {
         let period = encounter.period.map { ($0.lowerBound - origin)...($0.upperBound - origin) }
         switch encounter.limit.answer {
-        case .noticed where encounter.limit == .healthyPeriod:
-            // Any series can depend on the setup, but only from the expiry on.
+        case .lasting:
             let start = period?.lowerBound ?? .zero
             var gap = Gap(.all, encounter)
             gap.trial = start > .zero ? start..<Window.never : nil

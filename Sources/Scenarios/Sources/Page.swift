@@ -12,8 +12,8 @@ package struct Page: Sendable {
     /// The hashes of the things that it reports. They are the same in another run that reports the same.
     let subjects: Set<Int>
     var receiver: String?
-    /// True if its format is unknown, so that its subject may also contain a random ID.
-    var isOpaque = false
+    /// The hash of its words, without those that may be random IDs; nil if its format is known.
+    fileprivate var shape: Int?
     /// False for a call that only says that nothing is wrong, or not any more.
     var reportsProblem = true
     /// True if its receiver got exactly the same call during the setup.
@@ -38,6 +38,11 @@ package struct Page: Sendable {
     package func mentions(alert: String) -> Bool {
         alerts.firing.contains { $0["alertname"] == alert } || name.split(separator: " ").contains(alert[...])
     }
+
+    /// True if its format is unknown, so that its subject may also contain a random ID.
+    var isOpaque: Bool { shape != nil }
+    /// True if it is a call in a monitor's own words.
+    var isFreeText: Bool { isOpaque && alerts.firing.isEmpty && group == nil }
 
     /// The name with the receiver.
     var text: String { name + (receiver.map { " to " + $0 } ?? "") }
@@ -86,7 +91,9 @@ extension Page {
             let (labels, resolved) = Self.alerts(in: body, withText: title)
             let named = labels.isEmpty ? resolved : labels
             let name = named.isEmpty ? words.joined(separator: " ").shortened(to: 60) : Self.name(ofAlerts: named)
-            self.init(at: time, name: name, series: [Self.withoutNumbers(request.target + text)])
+            let subject = Self.wordsWithoutNumbers(request.target + text)
+            self.init(at: time, name: name, series: [subject.joined(separator: " ")])
+            shape = subject.filter { !Self.mayBeID($0) }.joined(separator: " ").hashValue
 
             let isResolved =
                 ["event_action", "event_type"].contains { body?.text($0) == "resolve" }
@@ -99,7 +106,6 @@ extension Page {
                 }
             alerts = (labels, resolved)
             group = labels.isEmpty ? Self.group(inTitle: title) : nil
-            isOpaque = true
             reportsProblem = !isResolved && !isHealthy && body != .null && (resolved.isEmpty || !labels.isEmpty)
         }
         self.receiver = receiver
@@ -134,9 +140,15 @@ extension Page {
     }
 
     /// Removes times, indexes and measurements from a text, but not addresses, or names such as `web-2`.
-    private static func withoutNumbers(_ text: String) -> String {
+    private static func wordsWithoutNumbers(_ text: String) -> [Substring] {
         let words = text.split { !$0.isLetter && !$0.isNumber && !"._-".contains($0) }
-        return words.filter { $0.first?.isLetter == true || IPAddress(String($0)) != nil }.joined(separator: " ")
+        return words.filter { $0.first?.isLetter == true || IPAddress(String($0)) != nil }
+    }
+
+    /// Some names look the same, such as `NodeDown` or `server-1`.
+    private static func mayBeID(_ word: Substring) -> Bool {
+        let hasMixedCase = word.dropFirst().contains(where: \.isUppercase) && word.contains(where: \.isLowercase)
+        return word.count >= 6 && (hasMixedCase || word.contains(where: \.isNumber) || word.allSatisfy(\.isHexDigit))
     }
 }
 
@@ -171,16 +183,35 @@ extension [Page] {
     /// - Parameter start: the time from which the two runs can differ.
     func subtracting(_ control: [Page], from start: Instant) -> [Page] {
         let (own, others) = (filter { $0.until >= start }, control.filter { $0.until >= start })
-        let (known, seen) = (Set(others.flatMap(\.subjects)), Set(own.flatMap(\.subjects)))
+        let known = Set(others.flatMap(\.subjects))
         var remaining = own.filter { !$0.subjects.isSubset(of: known) }
 
-        // A call with a random ID has another text in each run, but about the same time.
-        for other in others where other.isOpaque && other.subjects.isDisjoint(with: seen) {
-            let distances = remaining.map { Swift.max($0.at - other.at, other.at - $0.at) }
-            if let nearest = distances.min(), nearest <= .seconds(30), let index = distances.firstIndex(of: nearest) {
-                remaining.remove(at: index)
+        // Both runs draw the same random IDs, but a step can change which call gets which.
+        let ownCalls = Dictionary(grouping: own, by: \.subjects)
+        let counts = Dictionary(control.map { ($0.subjects, 1) }, uniquingKeysWith: +)
+        for other in others where !remaining.isEmpty {
+            let twins = ownCalls[other.subjects] ?? []
+            guard let shape = other.shape, !twins.contains(where: { $0.isNear(other, within: .seconds(1)) }) else {
+                continue
+            }
+
+            let (hasID, isRepeated) = (other.subjects != [shape], counts[other.subjects] != 1)
+            let isName = hasID && isRepeated && !twins.isEmpty
+            // An ID that looks like a word gives a call another text in each run, but about the same time.
+            let mayHideID = !hasID && !isRepeated && twins.isEmpty
+            let match = remaining.firstIndex {
+                $0.shape == shape && !isName || mayHideID && $0.isNear(other, within: .seconds(30))
+            }
+            if let match {
+                remaining.remove(at: match)
             }
         }
         return remaining
+    }
+}
+
+extension Page {
+    fileprivate func isNear(_ other: Page, within distance: Duration) -> Bool {
+        max(at - other.at, other.at - at) <= distance
     }
 }

@@ -28,7 +28,7 @@ final class CallSource: PagingSource {
 
     func record() {
         if run.hasRoom(forSamples: receiver?.calls.count ?? 0) {
-            counter.record(pages.count, at: run.sampleTime)
+            counter.append(pages[counter.events.count...].map(\.at), in: run)
         }
     }
 
@@ -41,6 +41,20 @@ final class CallSource: PagingSource {
             [Gap(.passOfUpperLimit, $0), Gap(.failureOfLowerLimit, $0, effect: .explanation)]
         }
         return (ofField ?? []) + run.gapsOfCalls(to: receiver.map { [$0] } ?? [], in: window) + remarkOnEarlyCalls
+            + warningOfEarlyPass(of: expectation, in: window)
+    }
+
+    /// A heartbeat needs no cause, so no control run notices that the first one has come before all steps.
+    private func warningOfEarlyPass(of expectation: Expectation, in window: Window) -> [Gap] {
+        let count = counter.events.count { $0.at < .zero && $0.at >= window.countsFrom ?? $0.at }
+        guard run.scenario.reachesNoPerson(condition), !run.scenario.steps.allSatisfy(\.action.isWait),
+            !expectation.acceptsZero, !expectation.hasUpperLimit, expectation.accepts(Double(count))
+        else { return [] }
+
+        let text =
+            "\(condition.text) was already true before the scenario, so it says nothing about the steps; to leave "
+            + #"the earlier calls out, start the expectation with at = "0s" or after a step"#
+        return [Gap(.pass, text, effect: .warning)]
     }
 
     /// A rare heartbeat may only have come in the healthy period.

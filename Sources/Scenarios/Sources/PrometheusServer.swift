@@ -19,6 +19,12 @@ package struct RuleTimes {
     package var longestFor = Duration.zero
 
     package init() {}
+
+    /// Says why a rule with a range can't be tested without the healthy period. It lacks the sentence's subject.
+    package static func lackOfHistory(_ range: String) -> String {
+        "reads the last \(range), but a fault or a failing check in a given block leaves it no history; inject the "
+            + "fault in a step"
+    }
 }
 
 /// A Prometheus among the programs of a run.

@@ -134,7 +134,7 @@ final class PathSource: SeriesSource {
     private unowned let run: RunningScenario
     private let match: RequestMatch
     private var lastRequest: UInt64 = 0
-    private var events: [RequestEvent] = []
+    private var counter = Counter()
 
     init(_ condition: Condition, in run: RunningScenario) {
         self.run = run
@@ -143,7 +143,7 @@ final class PathSource: SeriesSource {
 
     var series: Series {
         record()
-        var series = Series(.events(events, .count), completeUntil: run.now)
+        var series = Series(.events(counter.events, .count), completeUntil: run.now)
         series.eventNoun = "request"
         series.isSilenceEvidence = true
         return series
@@ -151,17 +151,14 @@ final class PathSource: SeriesSource {
 
     func record() {
         let journal = run.testbed.journal
-        guard journal.newestRequest > lastRequest else { return }
-
-        events += journal.arrivals(matching: match, after: lastRequest).map {
-            RequestEvent(at: run.hasBegun ? $0 - run.startedAt : run.sampleTime)
-        }
+        let times = journal.newestRequest > lastRequest ? journal.arrivals(matching: match, after: lastRequest) : []
+        counter.append(times, in: run)
         lastRequest = journal.newestRequest
     }
 
     /// The journal knows whether it is complete, and what counts as evidence that a request is absent.
     func gaps(for expectation: Expectation, in window: Window) -> [Gap] {
-        let hasMatch = events.contains { $0.at >= window.countsFrom ?? $0.at && $0.at < window.end }
+        let hasMatch = counter.events.contains { $0.at >= window.countsFrom ?? $0.at && $0.at < window.end }
         if !hasMatch, expectation.accepts(1) {
             return [Gap(.pass, "no request matched the path")]
         }

@@ -129,7 +129,7 @@ extension RunningScenario {
         return false
     }
 
-    private static let maxSamples = 2_000_000
+    static let maxSamples = 2_000_000
 
     /// Returns the time from which a program can have reacted to the last write of a `run` step that ends now. It is
     /// nil for a trigger that waits for anything else.

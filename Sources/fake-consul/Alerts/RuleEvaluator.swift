@@ -318,8 +318,7 @@ final class RuleEvaluator: AlertEvaluator {
     private func missingHistory(of alert: LoadedRules.Alert) -> String? {
         guard !startedHealthy, alert.inputs.history > .zero else { return nil }
 
-        return "it reads the last \(brief(alert.inputs.history)), but a fault or a failing check in a given block "
-            + "leaves it no history; inject the fault in a step"
+        return "it " + RuleTimes.lackOfHistory(brief(alert.inputs.history))
     }
 
     private func mismatch(of alert: LoadedRules.Alert) -> RuleInputs.Mismatch? {

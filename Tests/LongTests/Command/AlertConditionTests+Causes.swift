@@ -78,7 +78,7 @@ extension AlertConditionTests {
 
     @Test(
         .enabled(if: TestSystem.permitsTracing),
-        arguments: [("", ">= 5", 3), ("", "<= 4", 3), ("", ">= 2", 0), (#"at = "1ms""#, ">= 5", 2)]
+        arguments: [("", ">= 5", 3), ("", "<= 4", 3), ("", ">= 2", 0), (#"at = "0s""#, ">= 5", 2)]
             as [(String, String, Int32)]
     )
     func healthyPeriod_decidesNoTotalOfCalls(start: String, bound: String, status: Int32) async throws {
@@ -139,17 +139,23 @@ extension AlertConditionTests {
 
     private static let stepAtZero = #"step "a" { at = "0s"  crash = "s3" }  expect { after = "a"  "#
 
+    private static let metEarly = "was already true before the scenario"
+
     /// The monitor's command, the rest of the scenario, the exit status, and a part of the report.
     private static let earlyCalls: [(String, String, Int32, String)] = [
-        ("curl -sd up http://beat/", #"expect { that = "calls of beat >= 1" }"#, 0, "PASS"),
+        ("curl -sd up http://beat/", #"expect { that = "calls of beat >= 1"  within = "2m" }"#, 0, metEarly),
         ("sleep 30; curl -sd up http://beat/", #"expect { that = "calls of beat >= 1" }"#, 3, "healthy period"),
         (
-            "sleep 30; curl -sd up http://beat/", #"expect { at = "1ms"  that = "calls of beat >= 1" }"#, 2,
+            "sleep 30; curl -sd up http://beat/", #"expect { at = "0s"  that = "calls of beat >= 1" }"#, 2,
             "the last one came 5m"
         ),
         ("curl -sd up http://beat/", stepAtZero + #"that = "calls of beat >= 1"  within = "20s" }"#, 2, "got 0"),
         ("curl -sd up http://beat/", #"expect { at = "0s"  that = "calls of beat >= 1" }"#, 2, "got 0"),
-        ("curl -sd up http://beat/", #"expect { after = "index >= 1"  that = "calls of beat >= 1" }"#, 2, "got 0"),
+        ("curl -sd up http://beat/", #"expect { after = "index >= 1"  that = "calls of beat >= 1" }"#, 0, metEarly),
+        (
+            "sleep 30; curl -sd up http://beat/", #"expect { after = "index >= 1"  that = "calls of beat >= 1" }"#, 3,
+            "healthy period"
+        ),
         ("curl -sd up http://beat/", stepAtZero + #"never = "calls of beat > 0" }"#, 0, "PASS"),
         (
             "echo up", #"probe "p" { of = "app"  output = "up" } "# + stepAtZero + #"that = "lines of p >= 1" }"#, 2,
@@ -158,7 +164,7 @@ extension AlertConditionTests {
         (
             "while sleep 5; do curl -sfm1 localhost:8500/v1/agent/self -o /dev/null && curl -sd $(mktemp -u) http://beat/; done",
             #"step "a" { at = "1s"  crash = "agent:app-1"  for = "20s" }  expect { during = "a"  never = "calls of beat > 0" }"#,
-            0, "20 seconds, last value 0\n"
+            0, "20 seconds, last value 0, and for 10m0s after it"
         ),
         (
             "while sleep 10; do curl -sd up http://beat/; done",
@@ -173,14 +179,73 @@ extension AlertConditionTests {
         expect(outcome.output, contains: text)
     }
 
-    @Test(.enabled(if: TestSystem.permitsTracing))
-    func line_afterAConditionThatWasTrueBeforeTheScenario_breaksAnUpperLimit() async throws {
-        let outcome = try await runWithHistory(
-            #"probe "ready" { of = "app"  output = "ready" }  probe "fatal" { of = "app"  output = "fatal" }"#,
-            #"expect { after = "lines of ready >= 1"  never = "lines of fatal > 0" }"#,
-            command: "echo ready; sleep 1; echo fatal"
+    private static let agentIsUp = "curl -sfm1 localhost:8500/v1/agent/self -o /dev/null"
+    private static let randomTexts = ["up", "up $(mktemp -u)", "up $(cat /proc/sys/kernel/random/uuid)"]
+
+    private func runMonitor(_ script: String, pages: Bool, _ blocks: String) async throws -> BuiltCommand.Outcome {
+        let scenario = """
+            receiver "chat" { pages = \(pages) }
+            program "app" {
+              command = <<EOF
+            \(script)
+            EOF
+            }
+
+            """
+        write(scenario + blocks, Self.down)
+        return try await BuiltCommand.run(["scenario", "run", folder.path + "/a.hcl", "-seed", "1"])
+    }
+
+    @Test(.enabled(if: TestSystem.permitsTracing), arguments: randomTexts, [true, false])
+    func periodicMessage_hidesNoLateCall(text: String, callsLate: Bool) async throws {
+        let late = #"sleep 60; curl -sd "\#(text.replacing("up", with: "down", maxReplacements: 1))" chat"#
+        let outcome = try await runMonitor(
+            """
+            (while \(Self.agentIsUp); do sleep 1; done; \(callsLate ? late : ":")) &
+            while sleep 20; do \(Self.agentIsUp) && curl -sd "\(text)" chat; done
+            """,
+            pages: false,
+            #"step "a" { at = "1s"  crash = "agent:app-1"  for = "45s" }  expect { during = "a"  never = "calls of chat > 0" }"#
+        )
+        expectEqual(outcome.status, callsLate ? 2 : 0, "\(outcome)")
+    }
+
+    @Test(.enabled(if: TestSystem.permitsTracing), arguments: ["&&", "||"])
+    func monitorThatAlwaysPages_fails_howeverManyIDsItDraws(ifAgentIsUp: String) async throws {
+        let outcome = try await runMonitor(
+            """
+            od -An -N4000 -w8 -tx8 /dev/urandom | while read id; do
+              sleep 10; \(Self.agentIsUp) \(ifAgentIsUp) read id; curl -sd "broken $id" chat
+            done
+            """,
+            pages: true,
+            #"step "a" { at = "1s"  crash = "agent:app-1"  for = "3m" }  expect { during = "a"  that = "pages >= 1" }"#
         )
         expectEqual(outcome.status, 2, "\(outcome)")
+    }
+
+    @Test(.enabled(if: TestSystem.permitsTracing))
+    func pageBesideOthers_thatOnlyItsWordsTellApart_getsAWarning() async throws {
+        let outcome = try await runMonitor(
+            #"while sleep 10; do \#(Self.agentIsUp) || curl -sd down chat; curl -sd up chat; done"#,
+            pages: true,
+            #"step "a" { at = "1s"  crash = "agent:app-1"  for = "1m" }  expect { during = "a"  that = "pages >= 1" }"#
+        )
+        expectEqual(outcome.status, 0, "\(outcome)")
+        expect(outcome.output, contains: "up to chat also comes in a control run")
+    }
+
+    @Test(
+        .enabled(if: TestSystem.permitsTracing),
+        arguments: [("<= 7", 3), (">= 12", 3), (">= 1", 0), (">= 2", 0), ("<= 2", 2), (">= 99", 2)] as [(String, Int32)]
+    )
+    func waitForLatePages_decidesNoTotalOfHeartbeats(bound: String, status: Int32) async throws {
+        let outcome = try await runMonitor(
+            "while sleep 60; do curl -sd up chat; done",
+            pages: false,
+            #"step { at = "5m"  put = "a" }  expect { that = "calls of chat \#(bound)" }"#
+        )
+        expectEqual(outcome.status, status, "\(outcome)")
     }
 
     @Test func page_isRepeatedAfterFourHours() async throws {

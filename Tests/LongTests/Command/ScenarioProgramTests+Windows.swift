@@ -37,6 +37,50 @@ extension ScenarioProgramTests {
         expectEqual(outcome.status, sendsHeartbeats ? 0 : 2, "\(outcome)")
     }
 
+    /// The program's output, and the exit statuses for a forbidden and for an expected line.
+    private static let linesAroundATrigger: [(String, Int32, Int32)] = [
+        ("echo ready; echo fatal", 2, 0), ("echo fatal; echo ready", 0, 2), ("echo ready fatal", 0, 2),
+        ("echo ready; sleep 1; echo fatal", 2, 0), ("echo fatal; sleep 1; echo ready", 0, 2),
+    ]
+
+    @Test(arguments: linesAroundATrigger, ["", "sleep 20; "])
+    func line_countsIfItFollowsItsCondition(lines: (String, Int32, Int32), delay: String) async throws {
+        let (output, ifForbidden, ifExpected) = lines
+        for (form, status) in [("never", ifForbidden), ("that", ifExpected)] {
+            let text = """
+                duration = "30s"
+                program "app" { command = "\(delay)\(output); sleep 999" }
+                probe "ready" { of = "app"  output = "ready" }
+                probe "fatal" { of = "app"  output = "fatal" }
+                step { put = "a" }
+                expect { after = "lines of ready >= 1"  \(form) = "lines of fatal >= 1" }
+                """
+            let outcome = try await run(text)
+            expectEqual(outcome.status, status, "\(outcome)")
+        }
+    }
+
+    @Test(
+        arguments: [
+            ("curl -s $kv/old; $put; curl -s $kv/new", #"never = "requests of /v1/kv/old > 0""#, 0),
+            ("curl -s $kv/old; $put; curl -s $kv/new", #"never = "requests of /v1/kv/new > 0""#, 2),
+            ("curl -s $kv/old; $put", #"journal = { match = { path = "/v1/kv/old" }  at_least = 1 }"#, 2),
+            ("$put; curl -s $kv/new", #"journal = { match = { path = "/v1/kv/new" }  at_least = 1 }"#, 0),
+            ("$put; sleep 1; curl -s $kv/new", #"that = "requests of /v1/kv/new >= 1"  within = "1500ms""#, 0),
+            ("$put; sleep 1; curl -s $kv/new", #"that = "requests of /v1/kv/new >= 1"  within = "500ms""#, 2),
+        ] as [(String, String, Int32)]
+    )
+    func stateBeforeTheScenario_startsThePeriod(command: String, expectation: String, status: Int32) async throws {
+        let text = """
+            duration = "30s"
+            program "app" { command = "kv=localhost:8500/v1/kv; put=\\"curl -sXPUT -d 1 $kv/up\\"; \(command); sleep 999" }
+            step { put = "a" }
+            expect { after = "value of up = 1"  \(expectation) }
+            """
+        let outcome = try await run(text)
+        expectEqual(outcome.status, status, "\(outcome)")
+    }
+
     @Test func run_warnsOfATTL_thatItDoesNotWaitFor() async throws {
         let text = Self.service(ttl: "30m", repeating: ":") + #"expect { always = "instances of api = 1" }"#
         try await file_getsItsVerdict(text: text, status: 0, message: "(limit: long TTLs)")

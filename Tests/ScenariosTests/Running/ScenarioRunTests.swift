@@ -126,7 +126,9 @@ struct ScenarioRunTests {
 
     @Test func run_fails_whenTheClusterDoesNotConverge() throws {
         let text = #"clients = 1  convergence_timeout = "20s"  step { request = "PUT /v1/agent/leave" }"#
-        try expect(Scenario(parsing: text).run().verdict.reason, hasPrefix: "did not converge")
+        let reason = try Scenario(parsing: text).run().verdict.reason
+        expect(reason, hasPrefix: "did not converge")
+        expect(reason, contains: #"use leave = "c1""#)
     }
 
     @Test func within_getsItsTime_evenBeyondTheConvergenceTimeout() throws {
