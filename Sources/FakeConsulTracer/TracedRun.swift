@@ -143,6 +143,8 @@ package final class SharedFiles: Sendable {
     private let written = Locked<Set<String>>([])
     /// The first reader of each file that has changed since the start.
     private let readers = Locked<[String: String]>([:])
+    /// For each monitor, the first file in which it has kept its state.
+    private let stateFiles = Locked<[[String]: String]>([:])
 
     static let maxFiles = 100_000
 
@@ -166,6 +168,14 @@ package final class SharedFiles: Sendable {
                 written.insert(path)
             }
         }
+    }
+
+    func recordStateFile(_ path: String, of monitor: [String]) {
+        stateFiles { $0[monitor] = $0[monitor] ?? path }
+    }
+
+    func stateFile(of monitor: [String]) -> String? {
+        stateFiles { $0[monitor] }
     }
 
     /// Records that a copy reads a file. Returns true if any copy has changed the file, and another one reads it too.

@@ -47,6 +47,7 @@ extension Tracee {
             if flags & O_ACCMODE != O_WRONLY || flags & O_EXCL != 0 {
                 checkSharing(of: path)
             }
+            checkState(beforeOpening: path, flags: flags)
             if flags & O_TRUNC == 0, program.launch.role == .program, !program.owns(path) {
                 try tracer.checkPIDFile(path)
             }
@@ -154,6 +155,7 @@ extension Tracee {
     private func modify(_ path: String) throws -> SystemCall.Action {
         guard let root = program.folder, program.owns(path) else {
             try tracer.checkUniqueness(of: path)
+            checkState(beforeChanging: path)
             tracer.settings.sharedFiles?.recordWrite(to: path)
             recordWriter(of: path)
             return .proceed
@@ -177,9 +179,14 @@ extension Tracee {
         }
     }
 
-    /// Returns the real path of a file through which programs could affect each other; nil for a cache or a device.
+    /// Returns the real path of a file through which programs could affect each other; nil for any other.
     private func sharedPath(of path: String) -> String? {
-        guard program.launch.role == .program,
+        program.launch.role == .program ? lastingPath(of: path) : nil
+    }
+
+    /// Returns the real path of a file; nil for a cache or a device.
+    private func lastingPath(of path: String) -> String? {
+        guard
             path.hasPrefix("/dev/shm/") || !Self.systemFolders.contains(where: path.hasPrefix),
             !path.split(separator: "/").contains(where: Self.isCache), !path.hasSuffix(".pyc")
         else { return nil }
@@ -219,6 +226,37 @@ extension Tracee {
         launch.role == .state
             ? tracer.recordGap(problem, voiding: ClientRule.ofExams + [.doesNotReacquireItsLock])
             : tracer.recordNote(problem)
+    }
+}
+
+// MARK: A monitor's state
+
+/// A file that outlasts a run, such as a list of the problems that have paged, can silence a monitor in the next run.
+extension Tracee {
+    private func checkState(beforeOpening path: String, flags: Int32) {
+        guard let monitor = program.launch.monitor else { return }
+
+        // This run may only test whether that file exists, which the tracer doesn't see.
+        tracer.settings.sharedFiles?.stateFile(of: monitor).map(recordStateFile)
+        guard flags & O_APPEND == 0, !program.owns(path), let file = lastingPath(of: path),
+            tracer.filesOfMonitors[file] == nil, tracer.filesOfMonitors.count < SharedFiles.maxFiles
+        else { return }
+
+        // A marker from `touch` counts too.
+        tracer.filesOfMonitors[file] = flags & (O_TRUNC | O_EXCL) == 0
+    }
+
+    private func checkState(beforeChanging path: String) {
+        guard let monitor = program.launch.monitor, let file = lastingPath(of: path),
+            tracer.filesOfMonitors[file] == true
+        else { return }
+
+        tracer.settings.sharedFiles?.recordStateFile(file, of: monitor)
+        recordStateFile(file)
+    }
+
+    private func recordStateFile(_ file: String) {
+        tracer.record(.sharedFiles, "the monitor reads and writes \(file), which outlasts a run: keep it in $TMPDIR")
     }
 }
 

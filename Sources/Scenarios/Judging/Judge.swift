@@ -358,11 +358,11 @@ struct Judge {
     /// The result of `within`; nil for other modes.
     private var measuredTime: Duration? { if case .within = expectation.mode { longest } else { nil } }
 
-    /// True if the condition has been violated at some time since the scenario's start.
+    /// True if the condition has been violated at some time since the start of the scenario, or of an earlier window.
     private var hasChanged: Bool {
         guard expectation.mode.mayBeFalse else { return false }
 
-        let first = max(0, samples.prefix { $0.at <= .zero }.count - 1)
+        let first = max(0, samples.prefix { $0.at <= min(window.start, .zero) }.count - 1)
         return samples[first...].prefix { $0.at < window.end }.contains { !expectation.accepts($0) }
     }
 

@@ -323,7 +323,8 @@ extension Limit {
     package static let sharedFiles = Limit(
         "shared files",
         "All machines share your file system. In virtual time, the run notices a file that a program writes, and that a "
-            + "program on another machine reads or locks, unless it is in a folder such as `.cache`.",
+            + "program on another machine reads or locks, unless it is in a folder such as `.cache`. If the scenario has a "
+            + "receiver, the run also notices a file outside `$TMPDIR` that a program or a watch's script reads and then writes.",
         .noticed("Every expectation that depends on programs is inconclusive", .programs, .all)
     )
 }

@@ -227,6 +227,7 @@ final class ProgramSet {
 
         for (index, replica) in replicas.enumerated() {
             replica.delaysRestarts = false
+            replica.isMonitor = !scenario.receivers.isEmpty
             replica.startsIn = isVirtual ? programs[index].startsIn : .zero
             replica.outlivesMainProcess = { [weak self] in
                 self?.continues(index, afterStatus: $0, hasNewDaemon: $1) ?? false
@@ -507,7 +508,13 @@ final class ProgramSet {
 
         let command =
             "exec \(script.arguments.map(ScenarioRun.quoted).joined(separator: " ")) <\(ScenarioRun.quoted(input))"
-        runScript(scenario.script(for: command), with: ["CONSUL_INDEX=\(script.index)"], at: script.agent) {
+        let variables = ["CONSUL_INDEX=\(script.index)"]
+        runScript(
+            scenario.script(for: command),
+            with: variables,
+            at: script.agent,
+            monitor: scenario.receivers.isEmpty ? nil : script.arguments
+        ) {
             [self] status, output in
             unlink(input)
             let summary = "a watch's script " + ShellCommand.summary(status: status, output: output)
@@ -529,6 +536,7 @@ final class ProgramSet {
         _ script: String,
         with own: [String] = [],
         at agent: Int? = nil,
+        monitor: [String]? = nil,
         completion: @escaping (Int32, String) -> Void
     ) {
         // In real time, the agent of a replica would attribute the script's requests to that.
@@ -541,6 +549,7 @@ final class ProgramSet {
         }
         launch.variables = own + ["PYTHONUNBUFFERED=1"] + variables(token: nil, folder: context.folders[programs.count])
         launch.limit = Self.commandTimeout
+        launch.monitor = monitor
         context.host.start(launch)
     }
 

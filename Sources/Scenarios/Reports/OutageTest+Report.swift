@@ -63,12 +63,17 @@ extension OutageTest {
     /// The doubts about the scraped targets, and about a monitor's calls. Those about rules are in their notes.
     package var warnings: [String] {
         let ofPrograms = rows.filter { $0.shown.scenario.alertRules == nil }.flatMap { $0.shown.checks[0].warnings }
-        return (rows.compactMap(\.shown.alerts?.assumption) + ofPrograms).unique.filter(isRelevant)
+        return (rows.flatMap { $0.shown.alerts?.assumptions ?? [] } + ofPrograms).unique.filter(isRelevant)
     }
 
-    /// That nothing has called a receiver in one run says little if other runs have pages.
+    /// That nothing has called a receiver in one run says little if other runs have calls.
     private func isRelevant(_ remark: String) -> Bool {
-        !remark.hasPrefix(ReceiverLog.noCalls) || allRuns.allSatisfy { $0.pageChecks.first?.pages.isEmpty != false }
+        !remark.hasPrefix(ReceiverLog.noCalls)
+            || allRuns.allSatisfy { run in
+                !run.notifications.contains { line in
+                    run.scenario.receivers.contains { $0.pages && line.text.hasPrefix($0.name + " ") }
+                }
+            }
     }
 
     private func verdict(of row: Row) -> Verdict {

@@ -187,7 +187,10 @@ final class ControlRuns: Sendable {
         let advice =
             (mayBeHeartbeat ? "; if that is a heartbeat, give its receiver pages = false" : "")
             + (mayBeOfSetup ? AlertDelay.givenAdvice : "")
-        let reason = "\(page?.text ?? "the page") also comes in \(name)\(advice)"
+        let isReworded = page?.isFreeText == true && !control.pages.contains { $0.name == page?.name }
+        let reason =
+            "\(page?.text ?? "the page") also comes in \(name)\(isReworded ? ", apart from its numbers and IDs" : "")"
+            + advice
         result = Judgement(.failed(reason), at: result.failedAt ?? end)
         result.remark = reason
         // Another page may be missing only because of a limit.
@@ -271,7 +274,10 @@ final class ControlRuns: Sendable {
         if !late.isEmpty, control.problem == nil {
             let length = end + check.pagingTime + Self.tolerance
             control = try outcome(of: check, in: run, without: later + [step], for: length, perform)
-            late = late.subtracting(control.pages, from: run.startedAt + end)
+            let period = run.startedAt + end..<run.startedAt + end + check.pagingTime
+            let missing = control.pages.filter { period.contains($0.at) }.subtracting(late, from: period.lowerBound)
+            late = late.subtracting(control.pages, from: period.lowerBound)
+            late = run.scenario.reachesNoPerson(check.condition) ? late.withoutReplacement(of: missing) : late
         }
 
         if let problem = control.problem {

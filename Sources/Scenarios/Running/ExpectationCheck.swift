@@ -26,8 +26,7 @@ final class ExpectationCheck {
     private var decidedEnds: [Duration] = []
     /// True if an assertion on the journal was not met when the run healed its last faults.
     private var needsHealing = false
-    /// The time since which the condition in `after` has been true before the scenario; nil if it is false.
-    private var earlyOnset: Instant?
+    private var onset = EarlyOnset()
 
     init(_ index: Int, in run: RunningScenario) {
         self.run = run
@@ -45,7 +44,8 @@ final class ExpectationCheck {
         guard let condition = trigger.condition else { return }
 
         run.sources[condition].record()
-        earlyOnset = run.steps.isTriggered(condition) ? earlyOnset ?? run.testbed.now : nil
+        (source as? any EarlySource)?.record()
+        onset.record(isTrue: run.steps.isTriggered(condition), at: run.testbed.now)
     }
 
     /// Notices the start of the expectation, and the end of its step.
@@ -68,7 +68,7 @@ final class ExpectationCheck {
             if let line = (run.sources[condition] as? OutputSource)?.time(ofLineThatMeets: condition.threshold) {
                 return line + .nanoseconds(1)
             }
-            if let earlyOnset, time == .zero {
+            if let earlyOnset = onset.time, time == .zero {
                 return min(earlyOnset - run.startedAt + .nanoseconds(1), .zero)
             }
         default:
@@ -353,14 +353,24 @@ final class ExpectationCheck {
             series.gaps += run.warningsOfLongTTLs
         }
         let judgement = Judge.judge(expectation, series, in: window)
-        guard case .within = expectation.mode, judgement.verdict.isPass, judgement.longest == .zero,
-            !expectation.acceptsZero, window.includesEarlyEvents, let onset = window.countsFrom
-        else { return judgement }
+        guard let earlyStart, window.start == .zero, !judgement.verdict.isFailure else { return judgement }
 
-        // Both conditions were met before the scenario, and the time between them counts.
-        var early = Judge.judge(expectation, series, in: window.starting(at: onset))
-        early.failedAt = early.failedAt.map { max($0, .zero) }
-        return early
+        var whole = Judge.judge(expectation, series, in: window.starting(at: earlyStart - run.startedAt))
+        guard let failedAt = whole.failedAt else { return whole }
+
+        whole.failedAt = max(failedAt, .zero)
+        if let period = run.healthyPeriod, run.startedAt + failedAt >= period.time.lowerBound {
+            // Without that period, a step could have come in time.
+            whole.apply([Gap(.failure, Self.encounter(with: period))])
+        }
+        return whole
+    }
+
+    /// The time at which the programs have met the condition in `after` before the scenario; nil if they have not, or
+    /// if nothing is known about that time. What was already true after the setup starts with the scenario.
+    private var earlyStart: Instant? {
+        guard onset.isAfterSetup, source is any EarlySource, expected?.condition.load == nil else { return nil }
+        return onset.time.flatMap { $0 < run.startedAt ? $0 : nil }
     }
 
     private func gaps(
@@ -398,6 +408,26 @@ final class ExpectationCheck {
         // The missing requests have arrived after the end.
         guard window.healedAt == nil else { return Judgement(.inconclusive(Judge.metAfterHealing)) }
         return window.graceEnd == nil ? Judgement(result, at: window.end) : Judgement(later)
+    }
+}
+
+/// The moment at which the condition in an `after` has become true between the setup and the scenario.
+private struct EarlyOnset {
+    /// False while the condition has been true ever since the setup.
+    private(set) var isAfterSetup = false
+    private var first: Instant?
+    private var isTrue = false
+
+    /// Nil if the condition is false again. The programs may only have passed through that state while they started.
+    var time: Instant? { isTrue ? first : nil }
+
+    mutating func record(isTrue: Bool, at time: Instant) {
+        self.isTrue = isTrue
+        if isTrue {
+            first = first ?? time
+        } else if !exchange(&isAfterSetup, with: true) {
+            first = nil
+        }
     }
 }
 
@@ -461,12 +491,15 @@ extension ExpectationCheck {
             let passes = passes(in: window, without: period)
         else { return judgement }
 
+        var result = judgement
+        result.apply([Gap(passes ? .failure : .pass, Self.encounter(with: period))])
+        return result
+    }
+
+    private static func encounter(with period: RunningScenario.HealthyPeriod) -> LimitEncounter {
         let advice =
             #"; start the expectation with at = "0s" to leave that time out, or let ready wait for the program's start"#
-        let encounter = LimitEncounter(.healthyPeriod, "that includes " + period.text + advice)
-        var result = judgement
-        result.apply([Gap(passes ? .failure : .pass, encounter)])
-        return result
+        return LimitEncounter(.healthyPeriod, "that includes " + period.text + advice)
     }
 
     /// - Returns: nil if the period has added nothing to a total, or if the expectation forbids every event.

@@ -123,7 +123,7 @@ public struct ScenarioRun: Sendable {
         pageChecks = running.pageChecks
         healthyPeriod = running.healthyPeriod?.length
         alerts = running.alertSummary
-        warnings += alerts?.assumption.map { [$0] } ?? []
+        warnings += alerts?.assumptions ?? []
         isIncomplete = running.isIncomplete
         checks = running.judgements
         builtInChecks = problem == nil ? running.invariantChecks + running.coverageChecks : []

@@ -17,9 +17,9 @@ package protocol AlertRules: Sendable {
 package protocol AlertEvaluator: AnyObject {
     /// The time after which every rule has reacted to a change in the cluster, and Alertmanager has sent its alert.
     var pagingTime: Duration { get }
-    /// Selects the alerts with a severity that pages.
+    /// Selects at least the rules whose alerts can page.
     var pagingSelector: String { get }
-    /// The messages that Alertmanager would have sent for them so far.
+    /// The messages that Alertmanager would have sent so far.
     var pages: [Page] { get }
     /// The changes of the alerts' states so far.
     var events: [(at: Instant, text: String)] { get }
@@ -35,6 +35,8 @@ package protocol AlertEvaluator: AnyObject {
     func evaluationTimes(after time: Instant?) -> [Instant]
     /// Returns the names and labels of the selected alerts that are firing, or else pending, at a known time.
     func alerts(_ selector: String, firing: Bool, at time: Instant) -> [String]
+    /// The same for the alerts that Prometheus would send with a severity that pages.
+    func pagingAlerts(firing: Bool, at time: Instant) -> [String]
     /// Returns the reason why the simulation can't decide a selected alert, which then doesn't count as firing.
     func gap(in selector: String) -> String?
     /// Returns the reason why none of the selected alerts could have fired.
@@ -57,8 +59,8 @@ package struct AlertSummary: Sendable {
     package var notes: [String: String] = [:]
     /// Each job with its targets, as lines for a report.
     package var targets: [String] = []
-    /// An assumption about the targets that can decide any result; nil if there is none.
-    package var assumption: String?
+    /// The assumptions about Prometheus that can decide any result.
+    package var assumptions: [String] = []
     /// The charts of an HTML report; empty if there is none.
     package var charts: [JSONValue] = []
 

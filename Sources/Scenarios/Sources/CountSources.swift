@@ -5,21 +5,15 @@ import FakeConsul
 /// The events of a total, on the scenario's clock.
 struct Counter {
     private(set) var events: [RequestEvent] = []
-    /// The times of the events before the scenario, until its clock has started.
-    private var earlyTimes: [Instant] = []
+    private var earlyTimes = EarlyTimes()
 
-    /// Adds events. The first call after the scenario's start gives the earlier ones their times.
     mutating func append(_ times: [Instant], in run: RunningScenario) {
-        guard run.hasBegun else {
-            earlyTimes += times
-            events += times.map { _ in RequestEvent(at: run.sampleTime) }
-            return
+        for (index, time) in earlyTimes.take(in: run).enumerated() {
+            events[index] = RequestEvent(at: time)
         }
-
-        for (index, time) in earlyTimes.takeAll().enumerated() {
-            events[index] = RequestEvent(at: min(time - run.startedAt, .nanoseconds(-1)))
+        for time in times {
+            events.append(RequestEvent(at: earlyTimes.time(ofSampleAt: time, in: run)))
         }
-        events += times.map { RequestEvent(at: $0 - run.startedAt) }
     }
 
     func series(completeUntil time: Duration) -> Series {
@@ -71,7 +65,7 @@ final class ElectionSource: SeriesSource {
 }
 
 /// The lines of the programs' output that match a probe.
-final class OutputSource: SeriesSource {
+final class OutputSource: EarlySource {
     let inputs: Limit.Inputs = [.programs, .healthChecks]
 
     private unowned let run: RunningScenario

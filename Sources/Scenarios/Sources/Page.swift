@@ -14,9 +14,11 @@ package struct Page: Sendable {
     var receiver: String?
     /// The hash of its words, without those that may be random IDs; nil if its format is known.
     fileprivate var shape: Int?
-    /// False for a call that only says that nothing is wrong, or not any more.
+    /// The words of a short call whose format is unknown.
+    fileprivate var words: [Substring] = []
+    /// False for a call that only says that nothing is wrong, or that resolves or acknowledges a problem.
     var reportsProblem = true
-    /// True if its receiver got exactly the same call during the setup.
+    /// True if its receiver got the same call during the setup, apart from its timestamps.
     var repeatsSetup = false
     /// The labels of the alerts in a message of Alertmanager.
     fileprivate var alerts: (firing: [[String: String]], resolved: [[String: String]]) = ([], [])
@@ -61,6 +63,7 @@ package struct Page: Sendable {
 }
 
 extension Page {
+    private static let maxComparedBytes = 1_000
     /// The fields with a title in the messages of PagerDuty, Slack, Opsgenie and others.
     private static let titleFields = [
         "payload.summary", "description", "attachments.0.title", "title", "summary", "message", "text", "content",
@@ -91,13 +94,17 @@ extension Page {
             let (labels, resolved) = Self.alerts(in: body, withText: title)
             let named = labels.isEmpty ? resolved : labels
             let name = named.isEmpty ? words.joined(separator: " ").shortened(to: 60) : Self.name(ofAlerts: named)
-            let subject = Self.wordsWithoutNumbers(request.target + text)
+            let allWords = (request.target + text).split { !$0.isLetter && !$0.isNumber && !"._-".contains($0) }
+            // Times, indexes and measurements don't count, but addresses do, and names such as `web-2`.
+            let subject = allWords.filter { $0.first?.isLetter == true || IPAddress(String($0)) != nil }
             self.init(at: time, name: name, series: [subject.joined(separator: " ")])
             shape = subject.filter { !Self.mayBeID($0) }.joined(separator: " ").hashValue
+            self.words = text.utf8.count <= Self.maxComparedBytes ? allWords : []
 
             let isResolved =
-                ["event_action", "event_type"].contains { body?.text($0) == "resolve" }
-                || body?.text("message_type") == "RECOVERY" || request.rawPath.hasSuffix("/close")
+                ["event_action", "event_type"].contains { ["resolve", "acknowledge"].contains(body?.text($0)) }
+                || ["RECOVERY", "ACKNOWLEDGEMENT"].contains(body?.text("message_type"))
+                || ["/close", "/acknowledge"].contains(where: request.rawPath.hasSuffix)
                 || ["[RESOLVED]", "%5BRESOLVED%5D"].contains { text.contains($0) || request.target.contains($0) }
                     && !text.contains("[FIRING")
             let isHealthy =
@@ -137,12 +144,6 @@ extension Page {
             return Dictionary(lines.compactMap { String($0.dropFirst(3)).cut(at: " = ") }) { $1 }
         }
         .filter { $0["alertname"] != nil }
-    }
-
-    /// Removes times, indexes and measurements from a text, but not addresses, or names such as `web-2`.
-    private static func wordsWithoutNumbers(_ text: String) -> [Substring] {
-        let words = text.split { !$0.isLetter && !$0.isNumber && !"._-".contains($0) }
-        return words.filter { $0.first?.isLetter == true || IPAddress(String($0)) != nil }
     }
 
     /// Some names look the same, such as `NodeDown` or `server-1`.
@@ -200,7 +201,8 @@ extension [Page] {
             // An ID that looks like a word gives a call another text in each run, but about the same time.
             let mayHideID = !hasID && !isRepeated && twins.isEmpty
             let match = remaining.firstIndex {
-                $0.shape == shape && !isName || mayHideID && $0.isNear(other, within: .seconds(30))
+                !isName && ($0.shape == shape || $0.differsOnlyInIDs(from: other))
+                    || mayHideID && $0.isNear(other, within: .seconds(30))
             }
             if let match {
                 remaining.remove(at: match)
@@ -208,9 +210,35 @@ extension [Page] {
         }
         return remaining
     }
+
+    /// Of the calls that a control run lacks, leaves out a periodic message that has only changed its text.
+    ///
+    /// - Parameter missing: the calls of the control run that this run lacks.
+    func withoutReplacement(of missing: [Page]) -> [Page] {
+        let groups = Dictionary(grouping: self, by: \.shape)
+        guard let call = self.max(by: { groups[$0.shape]?.count ?? 0 < groups[$1.shape]?.count ?? 0 }), call.isOpaque,
+            let count = groups[call.shape]?.count
+        else { return self }
+
+        // The step can shift the message's times, and with that change their number.
+        let isReplacement =
+            count > 1 && missing.count > 1
+            ? abs(count - missing.count) <= 1 + missing.count / 4
+            : count == 1 && missing.count == 1 && call.isNear(missing[0], within: .seconds(30))
+        return isReplacement ? filter { $0.shape != call.shape } : self
+    }
 }
 
 extension Page {
+    /// An ID can consist of letters by chance. It then still has the place and the length of the other call's ID.
+    fileprivate func differsOnlyInIDs(from other: Page) -> Bool {
+        !words.isEmpty
+            && words.elementsEqual(other.words) { a, b in
+                a == b || [a, b].allSatisfy { $0.first?.isLetter == false && IPAddress(String($0)) == nil }
+                    || a.count == b.count && (Self.mayBeID(a) || Self.mayBeID(b))
+            }
+    }
+
     fileprivate func isNear(_ other: Page, within distance: Duration) -> Bool {
         max(at - other.at, other.at - at) <= distance
     }

@@ -9,7 +9,7 @@ protocol PagingSource: SeriesSource {
 }
 
 /// The calls of a receiver.
-final class CallSource: PagingSource {
+final class CallSource: PagingSource, EarlySource {
     let inputs: Limit.Inputs = [.programs, .healthChecks, .watches]
 
     private unowned let run: RunningScenario
@@ -69,7 +69,7 @@ final class CallSource: PagingSource {
 }
 
 /// Everything that would reach a person: the alerts that Alertmanager would send, and the calls that report a problem.
-final class PageSource: PagingSource {
+final class PageSource: PagingSource, EarlySource {
     let inputs: Limit.Inputs = [.programs, .healthChecks, .watches]
 
     private unowned let run: RunningScenario
@@ -114,7 +114,7 @@ final class PageSource: PagingSource {
         let ofRules = AlertSource(selecting: evaluator.pagingSelector, in: run).gaps(for: expectation, in: window)
 
         // An alert that has paged can't page again for the step.
-        let isFiring = Set(evaluator.alerts(evaluator.pagingSelector, firing: true, at: run.startedAt + window.start))
+        let isFiring = Set(evaluator.pagingAlerts(firing: true, at: run.startedAt + window.start))
         let early = evaluator.pages.first { $0.at <= run.startedAt && $0.reports(anyOf: isFiring) }
         let ofEarly =
             run.scenario.given.contains(where: \.action.isFault)
@@ -170,9 +170,9 @@ final class PageSource: PagingSource {
 
         let end = min(knownUntil, run.startedAt + duration)
         let sent = evaluator.pages.filter { $0.at <= end }
-        let old = evaluator.alerts(evaluator.pagingSelector, firing: true, at: run.startedAt)
+        let old = evaluator.pagingAlerts(firing: true, at: run.startedAt)
         return [true, false].compactMap { isFiring in
-            let alerts = evaluator.alerts(evaluator.pagingSelector, firing: isFiring, at: end)
+            let alerts = evaluator.pagingAlerts(firing: isFiring, at: end)
             let unsent = alerts.first { alert in !old.contains(alert) && !sent.contains { $0.reports(anyOf: [alert]) } }
             return unsent.map {
                 let text = "\($0) was \(isFiring ? "firing" : "pending") at the end, so a page may be on its way"
@@ -237,7 +237,8 @@ extension RunningScenario {
             let advice = "; only an outage for which a page is due can test that path"
             gaps.append(
                 programs?.haveMonitored == true
-                    ? Gap(.passOfUpperLimit, reasons[0] + advice, effect: .warning) : Gap(.passOfUpperLimit, reasons[0])
+                    ? Gap(.passOfUpperLimit, reasons[0] + advice, effect: .warning)
+                    : Gap(.passOfUpperLimit, reasons[0] + advice)
             )
             gaps.append(Gap(.failureOfLowerLimit, reasons[0], effect: .explanation))
         }

@@ -3,7 +3,7 @@
 import FakeConsul
 
 /// A state that a probe polls, with one sample for each of its rounds.
-final class ProbeSource: SeriesSource {
+final class ProbeSource: EarlySource {
     let inputs: Limit.Inputs = [.programs, .healthChecks]
 
     private unowned let run: RunningScenario
@@ -12,6 +12,7 @@ final class ProbeSource: SeriesSource {
     /// Returns the gap if the probe has never seen what the measure is about.
     private let lackOfSubject: (ProbeRunner, Expectation) -> Gap?
     private var samples: [Sample] = []
+    private var earlyTimes = EarlyTimes()
     private var lastRound: Instant?
     private var maximum = Double.infinity
     private var safetyLimit: Double?
@@ -34,18 +35,21 @@ final class ProbeSource: SeriesSource {
         series.safetyLimit = safetyLimit
         series.isDelayed = true
         series.absence =
-            samples.allSatisfy(\.isKnown)
+            samples.allSatisfy { $0.isKnown || $0.at < .zero }
             ? ProbeRunner.noSample : "the probe took no sample of a running replica in that time"
         return series
     }
 
     func record() {
+        for (index, time) in earlyTimes.take(in: run).enumerated() {
+            samples[index].at = time
+        }
+
         let probe = run.probe(index)
         guard exchange(&lastRound, with: probe.latestRound) != probe.latestRound else { return }
 
         var sample = read(probe)
-        sample.at = run.hasBegun ? probe.latestRound - run.startedAt : run.sampleTime
-        samples = run.hasBegun ? samples : []
+        sample.at = earlyTimes.time(ofSampleAt: probe.latestRound, in: run)
         samples.append(sample)
     }
 

@@ -128,7 +128,7 @@ final class ProgramRequestSource: SeriesSource {
 }
 
 /// The requests to a path, from the journal.
-final class PathSource: SeriesSource {
+final class PathSource: EarlySource {
     let inputs: Limit.Inputs = [.programs, .requests]
 
     private unowned let run: RunningScenario

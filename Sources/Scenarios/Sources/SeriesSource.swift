@@ -28,6 +28,27 @@ extension SeriesSource {
     }
 }
 
+/// A source that also records the time between the setup and the scenario.
+protocol EarlySource: SeriesSource {}
+
+/// The times of a source's samples from before the scenario. Its clock has no origin until it starts.
+struct EarlyTimes {
+    private var times: [Instant] = []
+
+    /// Returns the time of a new sample. It is provisional before the scenario.
+    mutating func time(ofSampleAt time: Instant, in run: RunningScenario) -> Duration {
+        guard !run.hasBegun else { return time - run.startedAt }
+
+        times.append(time)
+        return run.sampleTime
+    }
+
+    /// Returns the final times of the early samples once, after the scenario has started.
+    mutating func take(in run: RunningScenario) -> [Duration] {
+        run.hasBegun ? times.takeAll().map { min($0 - run.startedAt, .nanoseconds(-1)) } : []
+    }
+}
+
 extension ResolvedScenario.Trigger {
     /// The event that has met a condition doesn't come `after` it.
     func countingStart(at now: Duration) -> Duration {
@@ -118,7 +139,7 @@ final class SourceSet {
 }
 
 extension RunningScenario {
-    /// The time for a new sample. Everything before the scenario's clock starts counts as one instant.
+    /// The time for a new sample. Until the scenario's clock starts, all earlier samples count as one instant.
     var sampleTime: Duration { hasBegun ? now : .nanoseconds(-1) }
 
     /// Ends the run if a series would have too many samples, and returns false then.

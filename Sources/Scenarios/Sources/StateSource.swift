@@ -3,7 +3,7 @@
 import FakeConsul
 
 /// A state of the cluster or of the simulated clients, which the run can read at any moment.
-final class StateSource: SeriesSource {
+final class StateSource: EarlySource {
     /// The thing that a state describes. A limit on it shows nothing unless it has existed.
     private struct Subject {
         let absence: String
@@ -18,6 +18,7 @@ final class StateSource: SeriesSource {
     private let load: Int?
     private let read: (RunningScenario) -> Sample
     private var samples: [Sample] = []
+    private var earlyTimes = EarlyTimes()
     /// The properties of the series, without its samples.
     private var template = Series(.states([]), completeUntil: .zero)
     private var subject: Subject?
@@ -55,6 +56,10 @@ final class StateSource: SeriesSource {
     func record() {
         guard isAvailable else { return }
 
+        for (index, time) in earlyTimes.take(in: run).enumerated() {
+            samples[index].at = time
+        }
+
         var sample = read(run)
         if let subject {
             let until = subject.exists(sample) ? nil : existence?.until ?? run.sampleTime
@@ -63,7 +68,7 @@ final class StateSource: SeriesSource {
 
         sample.at = samples.last?.at ?? .zero
         if sample != samples.last, run.hasRoom(forSamples: samples.count + 1) {
-            sample.at = run.sampleTime
+            sample.at = earlyTimes.time(ofSampleAt: run.testbed.now, in: run)
             samples.append(sample)
         }
     }

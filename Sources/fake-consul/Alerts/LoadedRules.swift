@@ -101,7 +101,7 @@ struct LoadedRules: Sendable {
 
     private func checkSeverities() throws(FakeConsulError) {
         let known = alerts.compactMap { $0.rule.labels["severity"] }.unique
-        guard !alerts.isEmpty, !known.contains(where: { $0.contains("{{") }),
+        guard !alerts.isEmpty, !options.scraping.setsSeverities, !known.contains(where: { $0.contains("{{") }),
             let unknown = options.severities.first(where: { !known.contains($0) })
         else { return }
 
@@ -120,13 +120,6 @@ struct LoadedRules: Sendable {
     /// Real faults are not aligned with scrapes, so each seed has its own time before the first step.
     func healthyPeriod(seed: UInt64) -> Duration {
         quietPeriod + longestInterval * (Scenario.scrapePhase(of: seed) + 0.1)
-    }
-
-    /// Returns true for a firing alert that Prometheus would not send to Alertmanager.
-    func isDropped(_ sample: Promtool.Sample) -> Bool {
-        guard !options.scraping.alertRelabeling.isEmpty, sample["alertstate"] == "firing" else { return false }
-        let labels = options.scraping.externalLabels.merging(sample.labels.map { ($0.name, $0.value) }) { $1 }
-        return options.scraping.alertRelabeling.apply(to: labels) == nil
     }
 
     /// The alerts that are fast enough to be tested. The others don't prolong the runs.

@@ -39,7 +39,10 @@ struct Promtool {
         }
 
         if let reason {
-            throw FakeConsulError("\(file.name): promtool rejects it: \(reason)")
+            let advice = ". If your own Prometheus is newer and accepts it, install that version's promtool"
+            throw FakeConsulError(
+                "\(file.name): promtool rejects it: \(reason.replacing("line 1: ", with: ""))\(advice)"
+            )
         }
     }
 
@@ -118,6 +121,14 @@ struct Promtool {
 
         let samples = try read(result.output)
         if !samples.contains(where: { $0.expression == control.expression }) {
+            if let (rule, rest) = result.output.cut(at: " rule: ")?.1.cut(at: ", time: "),
+                let error = rest.cut(at: "err: ")?.1
+            {
+                throw FakeConsulError(
+                    "\(file.name): Prometheus can't evaluate the rule \(rule) in this run, so it would send no alert: "
+                        + error.prefix { $0 != "\n" } + ". Fix the rule, or remove it"
+                )
+            }
             throw FakeConsulError("\(file.name): promtool rejected the rules:\n\(result.output)")
         }
 

@@ -31,6 +31,8 @@ final class RuleEvaluator: AlertEvaluator {
     struct ActiveAlert {
         let rule: Int
         let labels: LabelSet
+        /// The labels that Alertmanager would get; nil if Prometheus drops the alert.
+        let sentLabels: LabelSet?
         let isFiring: Bool
         /// The name with the labels: `NodeDown{node="c2"}`.
         let text: String
@@ -138,13 +140,13 @@ final class RuleEvaluator: AlertEvaluator {
 
         let times = (first...last).map { group.interval * $0 }
         let samples = try Promtool.evaluate(times.map { ("ALERTS", $0) }, rules.file, on: log, every: group.interval)
-        let samplesByTime = Dictionary(grouping: samples.filter { !rules.isDropped($0) }, by: \.time)
+        let samplesByTime = Dictionary(grouping: samples, by: \.time)
         return times.map { time in
-            samplesByTime[time, default: []].compactMap(Self.alert).filter { group.rules.contains($0.rule) }
+            samplesByTime[time, default: []].compactMap(alert).filter { group.rules.contains($0.rule) }
         }
     }
 
-    private static func alert(from sample: Promtool.Sample) -> ActiveAlert? {
+    private func alert(from sample: Promtool.Sample) -> ActiveAlert? {
         guard let rule = sample[RuleFile.ruleIDLabel].flatMap({ Int($0) }) else { return nil }
 
         let pairs = sample.labels.filter { !["__name__", "alertstate", RuleFile.ruleIDLabel].contains($0.name) }
@@ -152,6 +154,7 @@ final class RuleEvaluator: AlertEvaluator {
         return ActiveAlert(
             rule: rule,
             labels: labels,
+            sentLabels: rules.options.scraping.labelsForAlertmanager(labels),
             isFiring: sample["alertstate"] == "firing",
             text: labels.text(namedBy: "alertname")
         )
@@ -219,11 +222,17 @@ final class RuleEvaluator: AlertEvaluator {
 
     var pagingSelector: String {
         let names = rules.options.severities.map { $0.flatMap { $0.isLetter || $0.isNumber ? "\($0)" : "." } }
-        return names.isEmpty ? "" : "{severity=~'\(names.map { String($0) }.joined(separator: "|"))'}"
+        return names.isEmpty || rules.options.scraping.setsSeverities
+            ? "" : "{severity=~'\(names.map { String($0) }.joined(separator: "|"))'}"
     }
 
-    private func hasPagingSeverity(_ alert: ActiveAlert) -> Bool {
-        rules.options.severities.isEmpty || rules.options.severities.contains(alert.labels["severity"] ?? "")
+    func pagingAlerts(firing: Bool, at time: Instant) -> [String] {
+        active("", at: time).filter { $0.isFiring == firing && canPage($0) }.map(\.text)
+    }
+
+    private func canPage(_ alert: ActiveAlert) -> Bool {
+        guard let labels = alert.sentLabels else { return false }
+        return rules.options.severities.isEmpty || rules.options.severities.contains(labels["severity"] ?? "")
     }
 
     /// Returns true if an alert reports a check that already fails in the datacenter that the cluster is a copy of.
@@ -238,7 +247,7 @@ final class RuleEvaluator: AlertEvaluator {
     /// `repeat_interval`.
     var pages: [Page] {
         let firing = periods.filter {
-            $0.alert.isFiring && hasPagingSeverity($0.alert) && gaps[$0.alert.rule] == nil
+            $0.alert.isFiring && canPage($0.alert) && gaps[$0.alert.rule] == nil
                 && !isOfSource($0.alert, since: $0.time.lowerBound)
         }
         // If an alert resolves at the very moment of a message, it is chance which of the two comes first.
@@ -280,8 +289,9 @@ final class RuleEvaluator: AlertEvaluator {
             return
                 "\(name) was pending for \(brief(length(period))) of \(brief(rules.file.rules[alert.rule].forDuration))"
         }
-        guard hasPagingSeverity(alert) else {
-            return "\(name) fired, but with the severity \(GoQuote.quote(alert.labels["severity"] ?? ""))"
+        guard let sent = alert.sentLabels else { return "\(name) fired, but alert_relabel_configs drops it" }
+        guard canPage(alert) else {
+            return "\(name) fired, but with the severity \(GoQuote.quote(sent["severity"] ?? ""))"
         }
         let hasEarlierAlert = periods.contains {
             $0.alert.isFiring && $0.alert.labels["alertname"] == alert.labels["alertname"]
@@ -359,9 +369,16 @@ final class RuleEvaluator: AlertEvaluator {
         if testbed.datacenters.count > 1,
             let job = rules.options.scraping.jobs.first(where: { !$0.assumedRoles.isEmpty })
         {
-            summary.assumption =
+            summary.assumptions.append(
                 "the job \(job.name) only scrapes \(testbed.agents[0].datacenter). If your Prometheus scrapes the other "
-                + "datacenters too, pass a configuration that lists its targets"
+                    + "datacenters too, pass a configuration that lists its targets"
+            )
+        }
+        if case let missing = rules.options.scraping.missingAlertSettings, !missing.isEmpty {
+            summary.assumptions.append(
+                "the Prometheus configuration has no \(missing.joined(separator: " and no ")), so it pages nobody. The "
+                    + "results only hold if another server evaluates these rules"
+            )
         }
         summary.charts = rules.options.keepsCharts ? charts().map { $0.json(countingFrom: start) } : []
         for alert in rules.alerts {

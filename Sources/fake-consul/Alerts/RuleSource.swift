@@ -18,10 +18,13 @@ struct RuleSource {
         let lines = text.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
         var sources: [RuleSource] = []
         var hasResources = false
+        var isConfiguration = false
 
         do throws(LocatedDocument.Failure) {
             for document in try LocatedDocument.documents(parsingYAML: text) {
-                if document.value["kind"] == nil {
+                if document.value["scrape_configs"] != nil {
+                    isConfiguration = true
+                } else if document.value["kind"] == nil {
                     sources.append(RuleSource(document: document, content: document.value, path: ""))
                 } else {
                     hasResources = true
@@ -32,6 +35,11 @@ struct RuleSource {
             throw FakeConsulError("\(name):\(error)")
         }
 
+        guard !isConfiguration else {
+            throw FakeConsulError(
+                "\(name): this is a Prometheus configuration; pass it with -prometheus, beside the rule files"
+            )
+        }
         guard sources.isEmpty else { return sources }
 
         let reason = hasResources ? "no PrometheusRule or ConfigMap has rules" : "a rule file must start with groups:"

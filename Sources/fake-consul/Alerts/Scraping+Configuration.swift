@@ -67,6 +67,13 @@ extension Scraping {
         var ignored = Self.keys(of: file, besides: Self.rootKeys) + Self.keys(of: global, besides: Self.globalKeys)
         alertRelabeling = try Self.rules("alert_relabel_configs", in: file["alerting"] ?? .null, "alerting", &ignored)
         gaps = ignored.map { "\($0) is not simulated; test a configuration without it" }
+        missingAlertSettings =
+            (file.list("rule_files").isEmpty ? ["rule_files"] : [])
+            + (file["alerting"]?.list("alertmanagers").isEmpty != false ? ["alerting.alertmanagers"] : [])
+        let globalInterval = PromQLToken.duration(global.text("scrape_interval")) ?? .seconds(60)
+        if let timeout = PromQLToken.duration(global.text("scrape_timeout")), timeout > globalInterval {
+            throw FakeConsulError("must not exceed the scrape interval", field: "global.scrape_timeout")
+        }
 
         for (number, json) in file.list("scrape_configs").enumerated() {
             let location = "scrape_configs[\(number)]"

@@ -83,6 +83,8 @@ struct Scraping: Sendable {
     var evaluationInterval = Duration.seconds(15)
     var externalLabels: LabelSet = [:]
     var alertRelabeling: [RelabelRule] = []
+    /// The settings without which Prometheus sends no alert, if its configuration lacks them.
+    var missingAlertSettings: [String] = []
     /// The Consul release that the servers were first started with; nil for the default.
     var release: ConsulRelease?
     var targetLabels = TargetLabels()
@@ -158,5 +160,20 @@ struct TargetAddress {
     /// Returns true if the host is this node's name, with or without a domain.
     func names(_ node: String) -> Bool {
         host == node || host.hasPrefix(node + ".")
+    }
+}
+
+// MARK: Sending alerts
+
+extension Scraping {
+    /// True if an alert can get another severity than its rule has.
+    var setsSeverities: Bool {
+        externalLabels["severity"] != nil
+            || alertRelabeling.contains { $0.target == "severity" || $0.action == .labelmap }
+    }
+
+    /// Returns nil if Prometheus drops the alert.
+    func labelsForAlertmanager(_ labels: LabelSet) -> LabelSet? {
+        alertRelabeling.apply(to: externalLabels.merging(labels) { $1 })
     }
 }

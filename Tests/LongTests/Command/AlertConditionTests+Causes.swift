@@ -210,6 +210,39 @@ extension AlertConditionTests {
         expectEqual(outcome.status, callsLate ? 2 : 0, "\(outcome)")
     }
 
+    @Test(
+        .enabled(if: TestSystem.permitsTracing),
+        arguments: [(":", 0), ("sleep 60; curl -sd down chat", 2)] as [(String, Int32)]
+    )
+    func heartbeat_mayResumeWithAnotherText(late: String, status: Int32) async throws {
+        let outcome = try await runMonitor(
+            """
+            (while \(Self.agentIsUp); do sleep 1; done; \(late)) &
+            leader=s1; while sleep 20; do \(Self.agentIsUp) && curl -sd "leader $leader" chat || leader=s2; done
+            """,
+            pages: false,
+            #"step "a" { at = "1s"  crash = "agent:app-1"  for = "45s" }  expect { during = "a"  never = "calls of chat > 0" }"#
+        )
+        expectEqual(outcome.status, status, "\(outcome)")
+    }
+
+    @Test(
+        .enabled(if: TestSystem.permitsTracing),
+        arguments: [
+            (#"that = "lines of late >= 1"  within = "5s""#, 3), (#"that = "lines of late >= 1"  within = "10m""#, 0),
+            (#"never = "value of state = down""#, 3),
+        ] as [(String, Int32)]
+    )
+    func healthyPeriod_afterACondition_hidesNoViolation(expectation: String, status: Int32) async throws {
+        let put = "curl -sXPUT localhost:8500/v1/kv/state -d"
+        let outcome = try await runWithHistory(
+            #"probe "ready" { of = "app"  output = "ready" }  probe "late" { of = "app"  output = "late" }"#,
+            #"expect { after = "lines of ready >= 1"  \#(expectation) }"#,
+            command: "echo ready; \(put) up; sleep 60; \(put) down; sleep 60; \(put) up; sleep 266; echo late"
+        )
+        expectEqual(outcome.status, status, "\(outcome)")
+    }
+
     @Test(.enabled(if: TestSystem.permitsTracing), arguments: ["&&", "||"])
     func monitorThatAlwaysPages_fails_howeverManyIDsItDraws(ifAgentIsUp: String) async throws {
         let outcome = try await runMonitor(

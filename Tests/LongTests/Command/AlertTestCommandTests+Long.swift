@@ -114,6 +114,10 @@ extension AlertTestCommandTests {
                 "without any step"
             ),
             ("deleted-token", poller(heartbeat: "switch") + #"datacenters = "dc1=3,dc2=1""#, 0, "blind to pager"),
+            (
+                "dead-server", script.replacing(#""page.sh""#, with: #""-c", "curl -sd \"$(date) fine\" slack""#), 0,
+                "same call as before the scenario began"
+            ),
             ("deployment", poller(), 2, "before it began"),
             ("deployment", poller(heartbeat: "switch"), 0, "no page"),
             ("deleted-token", poller(token: "unknown", heartbeat: "switch"), 3, "denied before the outage"),
@@ -127,6 +131,70 @@ extension AlertTestCommandTests {
         let outcome = try await run("a.hcl -seed 1 -only " + outages, monitor: monitor)
         expectEqual(outcome.status, status, "\(outcome)")
         expect(outcome.output + outcome.errors, contains: text)
+    }
+
+    @Test(
+        .enabled(if: TestSystem.permitsTracing, "needs Linux on x86-64, with ptrace and seccomp"),
+        .enabled(if: FileManager.default.isExecutableFile(atPath: "/usr/bin/curl"), "needs curl"),
+        arguments: [
+            ("grep -q x seen || { echo x >> seen; $page; }", 3, "keep it in $TMPDIR"),
+            ("[ -f seen ] || { touch seen; $page; }", 3, "keep it in $TMPDIR"),
+            ("grep -q x $TMPDIR/seen || { echo x >> $TMPDIR/seen; $page; }", 0, "PASS"),
+            ("date >> log; echo x > body; cat body page.sh; $page", 0, "PASS"),
+        ] as [(String, Int32, String)],
+        [
+            #"program "m" { command = "while sleep 10; do curl -s localhost:8500/v1/health/state/any | sh page.sh; done" }"#,
+            "",
+        ]
+    )
+    func monitor_mustNotRememberAnotherRun(script: (String, Int32, String), program: String) async throws {
+        let start = "page='curl -sd down https://hooks.slack.com/a'; grep -q critical || exit 0; "
+        folder.write(Array((start + script.0).utf8), to: "page.sh")
+        let monitor = program.isEmpty ? Self.script : #"receiver "slack" { host = "hooks.slack.com" } "# + program
+        let outcome = try await run("a.hcl -seed 1 -only dead-client,critical-service", monitor: monitor)
+        expectEqual(outcome.status, script.1, "\(outcome)")
+        expect(outcome.output, contains: script.2)
+    }
+
+    private static func relabeling(_ rule: String) -> String {
+        "rule_files: [a.yml], alerting: {alertmanagers: [{}], alert_relabel_configs: [{\(rule)}]}"
+    }
+
+    @Test(
+        arguments: [
+            (relabeling("target_label: severity, replacement: info"), "warning", 2, #"with the severity "info""#),
+            (relabeling("target_label: severity, replacement: critical"), "critical", 0, "PASS"),
+            (relabeling("action: drop"), "warning", 2, "fired, but alert_relabel_configs drops it"),
+            ("rule_files: [a.yml]", "warning", 0, "has no alerting.alertmanagers"),
+            ("alerting: {alertmanagers: [{}]}", "warning", 0, "has no rule_files"),
+            ("global: {scrape_timeout: 2m}", "warning", 1, "scrape_timeout: must not exceed"),
+        ] as [(String, String, Int32, String)]
+    )
+    func prometheusSettings_decideWhoIsPaged(
+        settings: String,
+        severity: String,
+        status: Int32,
+        text: String
+    ) async throws {
+        let job =
+            "job_name: consul, scrape_interval: 15s, metrics_path: /v1/agent/metrics, params: {format: [prometheus]}, "
+            + "static_configs: [{targets: ['s1:8500', 's2:8500', 's3:8500']}]"
+        folder.write(Array("{\(settings), scrape_configs: [{\(job)}]}".utf8), to: "p.yml")
+        let outcome = try await run(
+            "a.yml -prometheus p.yml -seed 1 -only dead-server -deadline 5m -severity " + severity
+        )
+        expectEqual(outcome.status, status, "\(outcome)")
+        expect(outcome.output + outcome.errors, contains: text)
+    }
+
+    @Test func ruleThatFailsInAnOutage_andMisplacedConfiguration_nameTheirCure() async throws {
+        folder.write(Array("scrape_configs: []".utf8), to: "p.yml")
+        let rule = "{alert: Twice, expr: up == 0, labels: {instance: consul}}"
+        expect(try await run("p.yml").errors, contains: "pass it with -prometheus")
+        expect(
+            try await run("a.yml -only all-servers-dead -seed 1", rules: rule).errors,
+            contains: "Prometheus can't evaluate the rule Twice"
+        )
     }
 
     @Test(arguments: [("60s", 3), ("5m", 2)] as [(String, Int32)])

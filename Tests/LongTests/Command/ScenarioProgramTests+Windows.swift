@@ -68,6 +68,13 @@ extension ScenarioProgramTests {
             ("$put; curl -s $kv/new", #"journal = { match = { path = "/v1/kv/new" }  at_least = 1 }"#, 0),
             ("$put; sleep 1; curl -s $kv/new", #"that = "requests of /v1/kv/new >= 1"  within = "1500ms""#, 0),
             ("$put; sleep 1; curl -s $kv/new", #"that = "requests of /v1/kv/new >= 1"  within = "500ms""#, 2),
+            ("$put; sleep 6; curl -s $kv/new", #"that = "requests of /v1/kv/new >= 1"  within = "5s""#, 2),
+            ("$put; sleep 6; curl -s $kv/new", #"that = "requests of /v1/kv/new >= 1"  within = "7s""#, 0),
+            ("$put; sleep 6; curl -sXPUT -d 1 $kv/b", #"that = "value of b = 1"  within = "5s""#, 2),
+            ("$put; sleep 1; curl -sXPUT -d 1 $kv/b", #"that = "value of b = 1"  within = "5s""#, 0),
+            ("$put; for n in 0 1; do curl -sXPUT -d $n $kv/b; done", #"never = "value of b = 0""#, 2),
+            ("for n in 1 0 1; do curl -sXPUT -d $n $kv/up; done", #"always = "value of up = 1""#, 2),
+            ("for n in 0 1; do curl -sXPUT -d $n $kv/b; done; $put", #"never = "value of b = 0""#, 0),
         ] as [(String, String, Int32)]
     )
     func stateBeforeTheScenario_startsThePeriod(command: String, expectation: String, status: Int32) async throws {

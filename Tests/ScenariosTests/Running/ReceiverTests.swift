@@ -88,6 +88,18 @@ struct ReceiverTests {
         expectEqual(calls.subtracting([calls[0]], from: .simulationStart).count, remaining)
     }
 
+    @Test(arguments: [
+        ("up 9624s745", "up pofqoncb", 0), ("up pofqoncb", "up a624s745", 0), ("up INC-GW3SIE", "up INC-GWDSIE", 0),
+        ("up 9624s745", "down pofqoncb", 1), ("up 9624s745", "up but failing a624s745", 1), ("up", "down", 1),
+    ])
+    func callOfAControlRun_isTheSame_ifOnlyItsIDDiffers(control: String, own: String, remaining: Int) throws {
+        let calls = try [(control, 0), (own, 60)].map { text, time in
+            let request = try require(Request(method: "POST", target: "/", headers: [], body: Array(text.utf8)))
+            return Page(request, body: nil, to: "pager", at: .simulationStart + .seconds(time))
+        }
+        expectEqual([calls[1]].subtracting([calls[0]], from: .simulationStart).count, remaining)
+    }
+
     @Test func watch_losesItsCall_whileTheReceiverIsDown() throws {
         let text = Self.watch + "\n" + Self.steps + #" step { at = "1s"  crash = "pager"  for = "1m" }"#
         let run = try Scenario(parsing: text + #" expect { that = "calls of pager = 1" }"#).run()
@@ -118,6 +130,8 @@ struct ReceiverTests {
             #"{"payload":{"summary":"x","custom_details":{"firing":"Labels:\n - alertname = A\n - node = c2\nSource: a"}}}"#,
             #"A{node="c2"}"#, true
         ),
+        (#"{"event_action":"acknowledge","payload":{"summary":"x"}}"#, "x", false),
+        (#"{"message_type":"ACKNOWLEDGEMENT","title":"A"}"#, "A", false),
         (#"{"event_action":"resolve","payload":{"summary":"x"}}"#, "x", false),
         (#"{"attachments":[{"title":"[FIRING:1] A (c2)"}]}"#, "A (c2)", true),
         (#"{"attachments":[{"title":"[RESOLVED] A"}]}"#, "[RESOLVED] A", false),
