@@ -62,14 +62,17 @@ enum SeccompFilter {
         425, 426, 427, 437, 454, 456,
     ]
 
-    static let code: [sock_filter] = {
+    static let code = code(stoppingAt: SystemCall.all)
+    static let codeForMonitors = code(stoppingAt: SystemCall.all + SystemCall.lookups)
+
+    private static func code(stoppingAt calls: [SystemCall]) -> [sock_filter] {
         let unknown = finish(SECCOMP_RET_ERRNO | UInt32(ENOSYS))
         var code = [load(\.arch), jump(BPF_JEQ, tracer_architecture, 1, else: 0), unknown, load(\.nr)]
         func add(_ number: some BinaryInteger, _ action: [sock_filter]) {
             code += [jump(BPF_JEQ, UInt32(number), 0, else: UInt8(action.count))] + action
         }
 
-        for call in SystemCall.all {
+        for call in calls {
             add(call.number, action(for: call))
         }
         for number in privileged {
@@ -79,7 +82,7 @@ enum SeccompFilter {
             add(number, [unknown])
         }
         return code + [jump(BPF_JGT, UInt32(harmless.max() ?? 0), 0, else: 1), unknown, finish(SECCOMP_RET_ALLOW)]
-    }()
+    }
 
     private static func action(for call: SystemCall) -> [sock_filter] {
         if case .locksFile = call.handling {

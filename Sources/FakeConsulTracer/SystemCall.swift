@@ -205,7 +205,17 @@ struct SystemCall: Sendable {
     /// The last two are `F_OFD_SETLK` and `F_OFD_SETLKW`.
     static let lockCommands = [F_SETLK, F_SETLKW, 37, 38]
 
-    private static let byNumber = Dictionary(uniqueKeysWithValues: all.map { ($0.number, $0) })
+    /// The calls that test whether a file exists. They are harmless and frequent, so they only stop a monitor.
+    static let lookups: [Self] = [
+        Self("stat", SYS_stat) { try $0.lookUp(.init(path: 0)) },
+        Self("access", SYS_access) { try $0.lookUp(.init(path: 0)) },
+        Self("faccessat", SYS_faccessat) { try $0.lookUp(.init(descriptor: 0, path: 1)) },
+        Self("faccessat2", 439) { try $0.lookUp(.init(descriptor: 0, path: 1), flags: $0.int(3)) },
+        Self("newfstatat", SYS_newfstatat) { try $0.lookUp(.init(descriptor: 0, path: 1), flags: $0.int(3)) },
+        Self("statx", SYS_statx) { try $0.lookUp(.init(descriptor: 0, path: 1), flags: $0.int(2)) },
+    ]
+
+    private static let byNumber = Dictionary(uniqueKeysWithValues: (all + lookups).map { ($0.number, $0) })
 
     static func name(of number: Int) -> String {
         byNumber[number]?.name ?? "call \(number)"

@@ -67,7 +67,7 @@ final class TracedProgram: ProgramHandle {
             tracer.channels.add(OutputChannel(of: self), descriptor: reader)
 
             var status: Int32 = 0
-            let filter = SeccompFilter.code
+            let filter = launch.isMonitor ? SeccompFilter.codeForMonitors : SeccompFilter.code
             let id = Self.spawnLock { _ in
                 tracer_spawn(
                     tracer.namespace?.handle,

@@ -143,8 +143,8 @@ package final class SharedFiles: Sendable {
     private let written = Locked<Set<String>>([])
     /// The first reader of each file that has changed since the start.
     private let readers = Locked<[String: String]>([:])
-    /// For each monitor, the first file in which it has kept its state.
-    private let stateFiles = Locked<[[String]: String]>([:])
+    /// The real paths of the files in which monitors have kept their state.
+    private let stateFiles = Locked<Set<String>>([])
 
     static let maxFiles = 100_000
 
@@ -170,12 +170,12 @@ package final class SharedFiles: Sendable {
         }
     }
 
-    func recordStateFile(_ path: String, of monitor: [String]) {
-        stateFiles { $0[monitor] = $0[monitor] ?? path }
+    func recordState(in path: String) {
+        stateFiles { $0.formUnion($0.count < Self.maxFiles ? [path] : []) }
     }
 
-    func stateFile(of monitor: [String]) -> String? {
-        stateFiles { $0[monitor] }
+    func hasState(in path: String) -> Bool {
+        stateFiles { $0.contains(path) }
     }
 
     /// Records that a copy reads a file. Returns true if any copy has changed the file, and another one reads it too.

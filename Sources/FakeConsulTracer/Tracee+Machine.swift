@@ -47,7 +47,7 @@ extension Tracee {
             if flags & O_ACCMODE != O_WRONLY || flags & O_EXCL != 0 {
                 checkSharing(of: path)
             }
-            checkState(beforeOpening: path, flags: flags)
+            recordUse(FileUse(openFlags: flags), of: path)
             if flags & O_TRUNC == 0, program.launch.role == .program, !program.owns(path) {
                 try tracer.checkPIDFile(path)
             }
@@ -106,25 +106,29 @@ extension Tracee {
         return String(decoding: target.prefix(max(0, count)), as: UTF8.self) + (name.isEmpty ? "" : "/" + name)
     }
 
-    private func absolutePath(of file: SystemCall.FileArgument) throws -> String {
+    func absolutePath(of file: SystemCall.FileArgument) throws -> String {
         let address = file.path.map { self[$0] } ?? 0
         return absolutePath(of: address == 0 ? "" : try path(at: address), in: file.descriptor.map(int) ?? AT_FDCWD)
     }
 
     func change(_ file: SystemCall.FileArgument) throws -> SystemCall.Action {
-        try modify(absolutePath(of: file))
+        let path = try absolutePath(of: file)
+        // The flags with which a descriptor was opened say more.
+        recordUse(file.path == nil ? [] : .write, of: path)
+        return try modify(path)
     }
 
     /// Handles a call that fails if the name exists. That makes a lock, but `mkdir -p` does the same harmlessly.
     func create(_ file: SystemCall.FileArgument) throws -> SystemCall.Action {
         let path = try absolutePath(of: file)
+        let words = path.split(separator: "/").last?.lowercased().split { !$0.isLetter } ?? []
+        let isLock = words.contains { ["lock", "lockdir", "lockfile"].contains($0) }
+        recordUse(isLock ? [.read, .write] : [], of: path)
         var status = stat()
         guard lstat(path, &status) == 0 else { return try modify(path) }
 
         if let shared = fileOfAnotherMachine(at: path) {
             let text = "programs on different machines create \(shared): if that is a lock, keep it in $TMPDIR"
-            let words = shared.split(separator: "/").last?.lowercased().split { !$0.isLetter } ?? []
-            let isLock = words.contains { ["lock", "lockdir", "lockfile"].contains($0) }
             isLock ? tracer.record(.sharedFiles, text) : tracer.recordNote(text)
             program.lastConflict = text
             process.conflict = ["mkdir", "ln", "link"].contains(name) ? text : nil
@@ -139,6 +143,7 @@ extension Tracee {
     func lockFile(isExclusive: Bool) -> SystemCall.Action {
         let path = absolutePath(of: "", in: descriptor)
         checkSharing(of: path)
+        recordUse(.read, of: path)
         if isExclusive {
             recordWriter(of: path)
         }
@@ -155,7 +160,6 @@ extension Tracee {
     private func modify(_ path: String) throws -> SystemCall.Action {
         guard let root = program.folder, program.owns(path) else {
             try tracer.checkUniqueness(of: path)
-            checkState(beforeChanging: path)
             tracer.settings.sharedFiles?.recordWrite(to: path)
             recordWriter(of: path)
             return .proceed
@@ -185,7 +189,7 @@ extension Tracee {
     }
 
     /// Returns the real path of a file; nil for a cache or a device.
-    private func lastingPath(of path: String) -> String? {
+    func lastingPath(of path: String) -> String? {
         guard
             path.hasPrefix("/dev/shm/") || !Self.systemFolders.contains(where: path.hasPrefix),
             !path.split(separator: "/").contains(where: Self.isCache), !path.hasSuffix(".pyc")
@@ -226,37 +230,6 @@ extension Tracee {
         launch.role == .state
             ? tracer.recordGap(problem, voiding: ClientRule.ofExams + [.doesNotReacquireItsLock])
             : tracer.recordNote(problem)
-    }
-}
-
-// MARK: A monitor's state
-
-/// A file that outlasts a run, such as a list of the problems that have paged, can silence a monitor in the next run.
-extension Tracee {
-    private func checkState(beforeOpening path: String, flags: Int32) {
-        guard let monitor = program.launch.monitor else { return }
-
-        // This run may only test whether that file exists, which the tracer doesn't see.
-        tracer.settings.sharedFiles?.stateFile(of: monitor).map(recordStateFile)
-        guard flags & O_APPEND == 0, !program.owns(path), let file = lastingPath(of: path),
-            tracer.filesOfMonitors[file] == nil, tracer.filesOfMonitors.count < SharedFiles.maxFiles
-        else { return }
-
-        // A marker from `touch` counts too.
-        tracer.filesOfMonitors[file] = flags & (O_TRUNC | O_EXCL) == 0
-    }
-
-    private func checkState(beforeChanging path: String) {
-        guard let monitor = program.launch.monitor, let file = lastingPath(of: path),
-            tracer.filesOfMonitors[file] == true
-        else { return }
-
-        tracer.settings.sharedFiles?.recordStateFile(file, of: monitor)
-        recordStateFile(file)
-    }
-
-    private func recordStateFile(_ file: String) {
-        tracer.record(.sharedFiles, "the monitor reads and writes \(file), which outlasts a run: keep it in $TMPDIR")
     }
 }
 

@@ -36,8 +36,8 @@ final class Tracer: ProgramHost {
     private(set) var agentsByProcess: [pid_t: Int] = [:]
     /// The files outside `TMPDIR` that programs have written, with the agents on the writers' machines.
     var writersByFile: [String: Set<Int>] = [:]
-    /// The files outside `TMPDIR` that a monitor has opened. True if it first looked for a content from before the run.
-    var filesOfMonitors: [String: Bool] = [:]
+    /// The files outside `TMPDIR` that monitors have used.
+    var filesOfMonitors: [String: FileUse] = [:]
     private(set) lazy var network = ProgramNetwork(self)
     /// Nil if the programs see their real process IDs.
     private(set) var namespace: ProcessNamespace?

@@ -59,8 +59,8 @@ package struct ProgramLaunch {
     package var variables: [String] = []
     /// Nil unless it is an application process.
     package var sender: Request.Sender?
-    /// Identifies it in all runs if its calls are compared with a control run. It must then not remember another run.
-    package var monitor: [String]?
+    /// True if its calls are compared with those of a control run, so that it must not remember another run.
+    package var isMonitor = false
     /// The time after which it is killed.
     package var limit: Duration?
     package var onLine: ((String) -> Void)?

@@ -513,7 +513,7 @@ final class ProgramSet {
             scenario.script(for: command),
             with: variables,
             at: script.agent,
-            monitor: scenario.receivers.isEmpty ? nil : script.arguments
+            isMonitor: !scenario.receivers.isEmpty
         ) {
             [self] status, output in
             unlink(input)
@@ -536,7 +536,7 @@ final class ProgramSet {
         _ script: String,
         with own: [String] = [],
         at agent: Int? = nil,
-        monitor: [String]? = nil,
+        isMonitor: Bool = false,
         completion: @escaping (Int32, String) -> Void
     ) {
         // In real time, the agent of a replica would attribute the script's requests to that.
@@ -549,7 +549,7 @@ final class ProgramSet {
         }
         launch.variables = own + ["PYTHONUNBUFFERED=1"] + variables(token: nil, folder: context.folders[programs.count])
         launch.limit = Self.commandTimeout
-        launch.monitor = monitor
+        launch.isMonitor = isMonitor
         context.host.start(launch)
     }
 

@@ -52,7 +52,7 @@ package final class Replica {
     var onLine: ((String) -> Void)?
     /// The time after each start during which it can't listen yet.
     var startsIn = Duration.zero
-    /// See `ProgramLaunch.monitor`.
+    /// See `ProgramLaunch.isMonitor`.
     var isMonitor = false
     /// Decides whether it goes on, if its main process has exited with this status and others are left.
     var outlivesMainProcess: ((_ status: Int32, _ hasNewDaemon: Bool) -> Bool)?
@@ -179,7 +179,7 @@ package final class Replica {
             variables + (tokenRules.map { ["CONSUL_HTTP_TOKEN=" + testbed.state.token(for: $0)] } ?? [])
         launch.sender = sender
         launch.startsIn = startsIn
-        launch.monitor = isMonitor ? command : nil
+        launch.isMonitor = isMonitor
         launch.outlivesMainProcess = outlivesMainProcess
         signalTimes = [:]
         launch.onLine = { [weak self] in self?.record(line: $0) }

@@ -66,7 +66,7 @@ extension OutageTest {
         return (rows.flatMap { $0.shown.alerts?.assumptions ?? [] } + ofPrograms).unique.filter(isRelevant)
     }
 
-    /// That nothing has called a receiver in one run says little if other runs have calls.
+    /// Returns false for the remark that nothing has called a receiver, if other runs have calls.
     private func isRelevant(_ remark: String) -> Bool {
         !remark.hasPrefix(ReceiverLog.noCalls)
             || allRuns.allSatisfy { run in

@@ -171,9 +171,9 @@ final class ControlRuns: Sendable {
             if let page = own.first(where: \.isFreeText),
                 let other = control.pages.first(where: { $0.isFreeText && $0.reportsProblem && $0.at >= start })
             {
-                run.warnings.append(
-                    "\(other.text) also comes in \(name), so check that \(page.text) is another message"
-                )
+                let text = "\(other.text) also comes in \(name), so check that \(page.text) is another message"
+                run.checks[check.index].warnings.append(text)
+                run.warnings.append(text)
             }
             return run.checks[check.index].note("not in " + name)
         }

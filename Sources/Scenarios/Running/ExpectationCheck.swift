@@ -68,7 +68,10 @@ final class ExpectationCheck {
             if let line = (run.sources[condition] as? OutputSource)?.time(ofLineThatMeets: condition.threshold) {
                 return line + .nanoseconds(1)
             }
-            if let earlyOnset = onset.time, time == .zero {
+            // If the setup has met the condition, earlier events can violate an upper limit, but not meet a lower one.
+            if let earlyOnset = onset.time, time == .zero,
+                onset.isAfterSetup || expected?.expectation.hasUpperLimit != false
+            {
                 return min(earlyOnset - run.startedAt + .nanoseconds(1), .zero)
             }
         default:
@@ -355,10 +358,15 @@ final class ExpectationCheck {
         let judgement = Judge.judge(expectation, series, in: window)
         guard let earlyStart, window.start == .zero, !judgement.verdict.isFailure else { return judgement }
 
-        var whole = Judge.judge(expectation, series, in: window.starting(at: earlyStart - run.startedAt))
+        var whole = Judge.judge(expectation, series, in: window.starting(at: earlyStart))
         guard let failedAt = whole.failedAt else { return whole }
 
-        whole.failedAt = max(failedAt, .zero)
+        if failedAt < .zero {
+            whole.verdict = .failed(
+                "\(whole.verdict.reason), \(ScenarioRun.time(.zero - failedAt)) before the scenario"
+            )
+            whole.failedAt = .zero
+        }
         if let period = run.healthyPeriod, run.startedAt + failedAt >= period.time.lowerBound {
             // Without that period, a step could have come in time.
             whole.apply([Gap(.failure, Self.encounter(with: period))])
@@ -366,11 +374,11 @@ final class ExpectationCheck {
         return whole
     }
 
-    /// The time at which the programs have met the condition in `after` before the scenario; nil if they have not, or
-    /// if nothing is known about that time. What was already true after the setup starts with the scenario.
-    private var earlyStart: Instant? {
+    /// The start of its period if the programs have met the condition in `after` before the scenario; nil if they have
+    /// not, or if nothing is known about that time.
+    private var earlyStart: Duration? {
         guard onset.isAfterSetup, source is any EarlySource, expected?.condition.load == nil else { return nil }
-        return onset.time.flatMap { $0 < run.startedAt ? $0 : nil }
+        return onset.time.flatMap { $0 < run.startedAt ? $0 - run.startedAt + .nanoseconds(1) : nil }
     }
 
     private func gaps(

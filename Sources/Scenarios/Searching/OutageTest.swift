@@ -99,6 +99,9 @@ package struct OutageTest: Sendable {
         let ofPrograms = monitor.runsPrometheus ? rows[0].shown.pageChecks.first?.pagingTime : nil
         let longestWait = max(deadline + Self.lateness, options.longestWait, ofPrograms ?? .zero)
         for (row, run) in zip(missed, try perform(missed.map { ($0, rows[$0].shown.seed, longestWait) })) {
+            if run.checks[0].verdict.isPass, run.checks[0].longest <= deadline {
+                rows[row] = Row(outages[row], rows[row].runs.map(\.withoutUnrepeatableFailure))
+            }
             rows[row].longRun = run
         }
 
@@ -133,6 +136,15 @@ extension Outage {
 }
 
 extension ScenarioRun {
+    fileprivate var withoutUnrepeatableFailure: ScenarioRun {
+        let text =
+            "a page was missing, but came in time in a second run with the same seed; check that the monitor keeps "
+            + "all its files in $TMPDIR"
+        var run = self
+        run.checks[0].apply([Gap(.failure, LimitEncounter(.sharedFiles, text))])
+        return run
+    }
+
     /// Withdraws the failure of an outage that may have missed the monitor's real token.
     fileprivate mutating func checkToken(of monitor: Scenario, before start: Duration) {
         let wasDenied = code?.requests.contains { $0.at < start && $0.response?.status == 403 } == true

@@ -197,7 +197,7 @@ extension [Page] {
             }
 
             let (hasID, isRepeated) = (other.subjects != [shape], counts[other.subjects] != 1)
-            let isName = hasID && isRepeated && !twins.isEmpty
+            let isName = !other.isFreeText || hasID && isRepeated && !twins.isEmpty
             // An ID that looks like a word gives a call another text in each run, but about the same time.
             let mayHideID = !hasID && !isRepeated && twins.isEmpty
             let match = remaining.firstIndex {
@@ -211,14 +211,13 @@ extension [Page] {
         return remaining
     }
 
-    /// Of the calls that a control run lacks, leaves out a periodic message that has only changed its text.
+    /// Leaves out a periodic message that a control run only lacks because the step has changed its text.
     ///
     /// - Parameter missing: the calls of the control run that this run lacks.
     func withoutReplacement(of missing: [Page]) -> [Page] {
         let groups = Dictionary(grouping: self, by: \.shape)
-        guard let call = self.max(by: { groups[$0.shape]?.count ?? 0 < groups[$1.shape]?.count ?? 0 }), call.isOpaque,
-            let count = groups[call.shape]?.count
-        else { return self }
+        let count = groups.values.map(\.count).max() ?? 0
+        guard let call = first(where: { groups[$0.shape]?.count == count }), call.isOpaque else { return self }
 
         // The step can shift the message's times, and with that change their number.
         let isReplacement =

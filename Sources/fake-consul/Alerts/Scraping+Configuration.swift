@@ -66,10 +66,18 @@ extension Scraping {
         externalLabels = try Self.labels(global["external_labels"], at: "global.external_labels")
         var ignored = Self.keys(of: file, besides: Self.rootKeys) + Self.keys(of: global, besides: Self.globalKeys)
         alertRelabeling = try Self.rules("alert_relabel_configs", in: file["alerting"] ?? .null, "alerting", &ignored)
+        let alertmanagers = file["alerting"]?.list("alertmanagers") ?? []
+        ignored +=
+            alertmanagers.contains { $0["alert_relabel_configs"] != nil } ? ["alertmanagers.alert_relabel_configs"] : []
         gaps = ignored.map { "\($0) is not simulated; test a configuration without it" }
+        for label in alertRelabeling.flatMap(\.sources).unique where externalLabels[label]?.contains("$") == true {
+            gaps.append(
+                "alert_relabel_configs reads the external label \(label), which has a variable; write its value there"
+            )
+        }
         missingAlertSettings =
             (file.list("rule_files").isEmpty ? ["rule_files"] : [])
-            + (file["alerting"]?.list("alertmanagers").isEmpty != false ? ["alerting.alertmanagers"] : [])
+            + (alertmanagers.isEmpty ? ["alerting.alertmanagers"] : [])
         let globalInterval = PromQLToken.duration(global.text("scrape_interval")) ?? .seconds(60)
         if let timeout = PromQLToken.duration(global.text("scrape_timeout")), timeout > globalInterval {
             throw FakeConsulError("must not exceed the scrape interval", field: "global.scrape_timeout")

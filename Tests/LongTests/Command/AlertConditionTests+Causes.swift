@@ -151,11 +151,8 @@ extension AlertConditionTests {
         ),
         ("curl -sd up http://beat/", stepAtZero + #"that = "calls of beat >= 1"  within = "20s" }"#, 2, "got 0"),
         ("curl -sd up http://beat/", #"expect { at = "0s"  that = "calls of beat >= 1" }"#, 2, "got 0"),
-        ("curl -sd up http://beat/", #"expect { after = "index >= 1"  that = "calls of beat >= 1" }"#, 0, metEarly),
-        (
-            "sleep 30; curl -sd up http://beat/", #"expect { after = "index >= 1"  that = "calls of beat >= 1" }"#, 3,
-            "healthy period"
-        ),
+        ("curl -sd up http://beat/", #"expect { after = "index >= 1"  that = "calls of beat >= 1" }"#, 2, "got 0"),
+        ("curl -sd up http://beat/", #"expect { after = "index >= 1"  never = "calls of beat >= 1" }"#, 2, "got 1"),
         ("curl -sd up http://beat/", stepAtZero + #"never = "calls of beat > 0" }"#, 0, "PASS"),
         (
             "echo up", #"probe "p" { of = "app"  output = "up" } "# + stepAtZero + #"that = "lines of p >= 1" }"#, 2,

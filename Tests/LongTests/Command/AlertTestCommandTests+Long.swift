@@ -140,7 +140,12 @@ extension AlertTestCommandTests {
             ("grep -q x seen || { echo x >> seen; $page; }", 3, "keep it in $TMPDIR"),
             ("[ -f seen ] || { touch seen; $page; }", 3, "keep it in $TMPDIR"),
             ("grep -q x $TMPDIR/seen || { echo x >> $TMPDIR/seen; $page; }", 0, "PASS"),
-            ("date >> log; echo x > body; cat body page.sh; $page", 0, "PASS"),
+            ("[ -e seen ] || { date > seen; $page; }", 3, "keep it in $TMPDIR"),
+            ("echo x > body; cat body; $page", 3, "keep it in $TMPDIR"),
+            ("exec 9> lock; flock -n 9; $page", 3, "keep it in $TMPDIR"),
+            ("mkdir a.lock && { $page; rmdir a.lock; }", 3, "keep it in $TMPDIR"),
+            ("mkdir -p var; [ -d var ]; [ -e log ]; date >> log; touch alive; cat page.sh; $page", 0, "PASS"),
+            ("date > $TMPDIR/new; mv $TMPDIR/new status; $page", 0, "PASS"),
         ] as [(String, Int32, String)],
         [
             #"program "m" { command = "while sleep 10; do curl -s localhost:8500/v1/health/state/any | sh page.sh; done" }"#,
@@ -156,6 +161,20 @@ extension AlertTestCommandTests {
         expect(outcome.output, contains: script.2)
     }
 
+    /// The run can't see that this monitor remembers its pages, because tools keep their caches in such a folder.
+    @Test(.enabled(if: TestSystem.permitsTracing), .enabled(if: TestSystem.hasProgram("curl")))
+    func pageThatOnlyComesInTheSecondRun_isNotLate() async throws {
+        let script = """
+            grep -q critical || exit 0
+            [ -e .cache ] || { touch $TMPDIR/first; mkdir -p .cache; }
+            [ -e $TMPDIR/first ] || curl -sd down https://hooks.slack.com/a
+            """
+        folder.write(Array(script.utf8), to: "page.sh")
+        let outcome = try await run("a.hcl -seed 1 -only dead-client", monitor: Self.script)
+        expectEqual(outcome.status, 3, "\(outcome)")
+        expect(outcome.output, contains: "a second run with the same seed")
+    }
+
     private static func relabeling(_ rule: String) -> String {
         "rule_files: [a.yml], alerting: {alertmanagers: [{}], alert_relabel_configs: [{\(rule)}]}"
     }
@@ -165,6 +184,15 @@ extension AlertTestCommandTests {
             (relabeling("target_label: severity, replacement: info"), "warning", 2, #"with the severity "info""#),
             (relabeling("target_label: severity, replacement: critical"), "critical", 0, "PASS"),
             (relabeling("action: drop"), "warning", 2, "fired, but alert_relabel_configs drops it"),
+            (
+                "alerting: {alertmanagers: [{alert_relabel_configs: [{action: drop}]}]}", "warning", 3,
+                "is not simulated"
+            ),
+            (
+                relabeling("source_labels: [env], regex: prod, action: keep")
+                    + ", global: {external_labels: {env: '${ENV}'}}",
+                "warning", 3, "write its value"
+            ),
             ("rule_files: [a.yml]", "warning", 0, "has no alerting.alertmanagers"),
             ("alerting: {alertmanagers: [{}]}", "warning", 0, "has no rule_files"),
             ("global: {scrape_timeout: 2m}", "warning", 1, "scrape_timeout: must not exceed"),

@@ -88,6 +88,21 @@ extension ScenarioProgramTests {
         expectEqual(outcome.status, status, "\(outcome)")
     }
 
+    @Test(
+        arguments: [("echo 1 > $TMPDIR/ok", 0, "PASS"), ("sleep 1.5; echo 1 > $TMPDIR/ok", 2, "before the scenario")]
+            as [(String, Int32, String)]
+    )
+    func probe_onlyCountsItsRealSamples(command: String, status: Int32, message: String) async throws {
+        let text = """
+            program "app" { command = "echo up; \(command); sleep 999" }
+            probe "up" { of = "app"  output = "up" }
+            probe "ok" { of = "app"  file = "$TMPDIR/ok" }
+            step { put = "a" }
+            expect { after = "lines of up >= 1"  always = "passing of ok = 1" }
+            """
+        try await file_getsItsVerdict(text: text, status: status, message: message)
+    }
+
     @Test func run_warnsOfATTL_thatItDoesNotWaitFor() async throws {
         let text = Self.service(ttl: "30m", repeating: ":") + #"expect { always = "instances of api = 1" }"#
         try await file_getsItsVerdict(text: text, status: 0, message: "(limit: long TTLs)")

@@ -91,6 +91,7 @@ struct ReceiverTests {
     @Test(arguments: [
         ("up 9624s745", "up pofqoncb", 0), ("up pofqoncb", "up a624s745", 0), ("up INC-GW3SIE", "up INC-GWDSIE", 0),
         ("up 9624s745", "down pofqoncb", 1), ("up 9624s745", "up but failing a624s745", 1), ("up", "down", 1),
+        ("[FIRING:1] PeersLow", "[FIRING:1] NoLeader", 1),
     ])
     func callOfAControlRun_isTheSame_ifOnlyItsIDDiffers(control: String, own: String, remaining: Int) throws {
         let calls = try [(control, 0), (own, 60)].map { text, time in
