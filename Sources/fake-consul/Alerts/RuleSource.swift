@@ -37,7 +37,7 @@ struct RuleSource {
 
         guard !isConfiguration else {
             throw FakeConsulError(
-                "\(name): this is a Prometheus configuration; pass it with -prometheus, beside the rule files"
+                "\(name):1:1: this is a Prometheus configuration; pass it with -prometheus, beside the rule files"
             )
         }
         guard sources.isEmpty else { return sources }

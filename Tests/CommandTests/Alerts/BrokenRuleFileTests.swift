@@ -140,6 +140,6 @@ struct BrokenRuleFileTests {
         groups:\n  name: a\n  rules:\n  - alert: A\n     expr: x ⇒ 5:10: this line is indented too far
         {groups: [{name: a, rules: [{alert: A, expr: x}]} ⇒ 1:50: expected a comma or ], not the end of the file
         [groups] ⇒ 1:1: a rule file must start with groups:
-        scrape_configs:\n- job_name: consul ⇒ 1:1: scrape_configs: unknown field
+        scrape_configs:\n- job_name: consul ⇒ 1:1: this is a Prometheus configuration
         """#
 }
