@@ -185,14 +185,13 @@ extension Tracee {
 
     /// Returns the real path of a file through which programs could affect each other; nil for any other.
     private func sharedPath(of path: String) -> String? {
-        program.launch.role == .program ? lastingPath(of: path) : nil
+        program.launch.role == .program ? realPath(of: path, unlessIn: Self.isCache) : nil
     }
 
-    /// Returns the real path of a file; nil for a cache or a device.
-    func lastingPath(of path: String) -> String? {
-        guard
-            path.hasPrefix("/dev/shm/") || !Self.systemFolders.contains(where: path.hasPrefix),
-            !path.split(separator: "/").contains(where: Self.isCache), !path.hasSuffix(".pyc")
+    /// Returns nil for a device, for compiled Python code, and for a file in a cache.
+    func realPath(of path: String, unlessIn isCache: (Substring) -> Bool) -> String? {
+        guard path.hasPrefix("/dev/shm/") || !Self.systemFolders.contains(where: path.hasPrefix),
+            !path.split(separator: "/").contains(where: isCache), !path.hasSuffix(".pyc")
         else { return nil }
         return SharedFiles.realPath(of: path)
     }

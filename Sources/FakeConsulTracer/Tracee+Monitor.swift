@@ -36,6 +36,10 @@ extension FileUse {
 extension Tracee {
     /// These look up their destination only to see whether it is a folder.
     private static let fileTools = ["mv", "cp", "ln", "install"]
+    /// A monitor may keep its own state in `.cache`, so only the folders of compilers and package managers are exempt.
+    private static let buildCaches: Set<Substring> = [
+        "__pycache__", "go-build", "node-compile-cache", "node_modules", "pip", "uv", "deno", "caches",
+    ]
 
     func lookUp(_ file: SystemCall.FileArgument, flags: Int32 = 0) throws -> SystemCall.Action {
         // Libraries inspect the link itself before they replace a file, and the descriptor after they have opened it.
@@ -53,7 +57,8 @@ extension Tracee {
     }
 
     func recordUse(_ use: FileUse, of path: String) {
-        guard program.launch.isMonitor, !use.isEmpty, !program.owns(path), let file = lastingPath(of: path),
+        guard program.launch.isMonitor, !use.isEmpty, !program.owns(path),
+            let file = realPath(of: path, unlessIn: Self.buildCaches.contains),
             tracer.filesOfMonitors.count < SharedFiles.maxFiles
         else { return }
 

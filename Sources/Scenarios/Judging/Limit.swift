@@ -323,9 +323,9 @@ extension Limit {
     package static let sharedFiles = Limit(
         "shared files",
         "All machines and all runs share your file system. In virtual time, the run notices a file that a program writes, "
-            + "and that a program on another machine reads or locks. If the scenario has a receiver, it also notices a "
-            + "file outside `$TMPDIR` that a program or a watch's script both writes and reads. It ignores the files in "
-            + "a folder such as `.cache`.",
+            + "and that a program on another machine reads or locks, unless it is in a folder such as `.cache`. If the "
+            + "scenario has a receiver, the run also notices a file outside `$TMPDIR` that a program or a watch's script "
+            + "both writes and reads, unless it is in a compiler's cache.",
         .noticed("Every expectation that depends on programs is inconclusive", .programs, .all)
     )
 }

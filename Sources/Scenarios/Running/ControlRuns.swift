@@ -271,11 +271,14 @@ final class ControlRuns: Sendable {
 
         var control = try outcome(of: check, in: run, without: later, for: end + check.pagingTime, perform)
         var late = control.pages.filter { $0.reportsProblem && $0.at >= run.startedAt + end }
+        var extra: Page?
         if !late.isEmpty, control.problem == nil {
             let length = end + check.pagingTime + Self.tolerance
             control = try outcome(of: check, in: run, without: later + [step], for: length, perform)
             let period = run.startedAt + end..<run.startedAt + end + check.pagingTime
-            let missing = control.pages.filter { period.contains($0.at) }.subtracting(late, from: period.lowerBound)
+            let others = control.pages.filter { period.contains($0.at) }
+            let missing = others.subtracting(late, from: period.lowerBound)
+            extra = late.filter { period.contains($0.at) }.firstAddition(to: others)
             late = late.subtracting(control.pages, from: period.lowerBound)
             late = run.scenario.reachesNoPerson(check.condition) ? late.withoutReplacement(of: missing) : late
         }
@@ -287,6 +290,11 @@ final class ControlRuns: Sendable {
             let delay = ScenarioRun.time(page.at - run.startedAt - end)
             let reason = "the step causes \(page.text), which arrives \(delay) after its end\(source)"
             run.checks[check.index] = Judgement(.failed(reason), at: page.at - run.startedAt)
+        } else if let extra {
+            let reason =
+                "the step adds \(extra.text) after its end, which only differs from the usual calls in its numbers or "
+                + "IDs; select the forbidden calls with containing"
+            run.checks[check.index].apply([Gap(.pass, reason)])
         } else {
             run.checks[check.index].note("and for \(GoDuration.format(check.pagingTime)) after it in a control run")
         }

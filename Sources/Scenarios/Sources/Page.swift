@@ -211,6 +211,17 @@ extension [Page] {
         return remaining
     }
 
+    /// Returns a call with a new text and a new time, if all the calls of a control run have kept their times.
+    func firstAddition(to control: [Page]) -> Page? {
+        let names = Set(control.map(\.name))
+        guard count > control.count, control.allSatisfy({ other in contains { $0.isNear(other, within: .seconds(1)) } })
+        else { return nil }
+
+        return first { call in
+            call.isFreeText && !names.contains(call.name) && !control.contains { $0.isNear(call, within: .seconds(1)) }
+        }
+    }
+
     /// Leaves out a periodic message that a control run only lacks because the step has changed its text.
     ///
     /// - Parameter missing: the calls of the control run that this run lacks.

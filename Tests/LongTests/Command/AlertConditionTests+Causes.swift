@@ -240,6 +240,19 @@ extension AlertConditionTests {
         expectEqual(outcome.status, status, "\(outcome)")
     }
 
+    @Test(.enabled(if: TestSystem.permitsTracing), arguments: [("1", 3), ("0", 0)] as [(String, Int32)])
+    func extraCall_withOtherNumbers_isNoHeartbeat(number: String, status: Int32) async throws {
+        let outcome = try await runMonitor(
+            """
+            (while \(Self.agentIsUp); do sleep 1; done; sleep 60; curl -sd "\(number) failing" chat) &
+            while sleep 200; do curl -sd "0 failing" chat; done
+            """,
+            pages: false,
+            #"step "a" { at = "1s"  crash = "agent:app-1"  for = "45s" }  expect { during = "a"  never = "calls of chat > 0" }"#
+        )
+        expectEqual(outcome.status, status, "\(outcome)")
+    }
+
     @Test(.enabled(if: TestSystem.permitsTracing), arguments: ["&&", "||"])
     func monitorThatAlwaysPages_fails_howeverManyIDsItDraws(ifAgentIsUp: String) async throws {
         let outcome = try await runMonitor(

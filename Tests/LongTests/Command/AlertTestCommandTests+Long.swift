@@ -141,6 +141,8 @@ extension AlertTestCommandTests {
             ("[ -f seen ] || { touch seen; $page; }", 3, "keep it in $TMPDIR"),
             ("grep -q x $TMPDIR/seen || { echo x >> $TMPDIR/seen; $page; }", 0, "PASS"),
             ("[ -e seen ] || { date > seen; $page; }", 3, "keep it in $TMPDIR"),
+            ("mkdir -p .cache; cat .cache/seen || { date > .cache/seen; $page; }", 3, "keep it in $TMPDIR"),
+            ("c=.cache/go-build; mkdir -p $c; date > $c/a; cat $c/a; $page", 0, "PASS"),
             ("echo x > body; cat body; $page", 3, "keep it in $TMPDIR"),
             ("exec 9> lock; flock -n 9; $page", 3, "keep it in $TMPDIR"),
             ("mkdir a.lock && { $page; rmdir a.lock; }", 3, "keep it in $TMPDIR"),
@@ -161,12 +163,12 @@ extension AlertTestCommandTests {
         expect(outcome.output, contains: script.2)
     }
 
-    /// The run can't see that this monitor remembers its pages, because tools keep their caches in such a folder.
+    /// The run can't see that this monitor remembers its pages, because its marker is a folder.
     @Test(.enabled(if: TestSystem.permitsTracing), .enabled(if: TestSystem.hasProgram("curl")))
     func pageThatOnlyComesInTheSecondRun_isNotLate() async throws {
         let script = """
             grep -q critical || exit 0
-            [ -e .cache ] || { touch $TMPDIR/first; mkdir -p .cache; }
+            [ -e seen ] || { touch $TMPDIR/first; mkdir -p seen; }
             [ -e $TMPDIR/first ] || curl -sd down https://hooks.slack.com/a
             """
         folder.write(Array(script.utf8), to: "page.sh")
