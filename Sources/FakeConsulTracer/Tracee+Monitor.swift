@@ -48,9 +48,7 @@ extension Tracee {
             return .proceed
         }
 
-        var status = stat()
-        let isFolder = stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFDIR
-        if !isFolder, !Self.fileTools.contains(name) {
+        if !Files.isDirectory(path), !Self.fileTools.contains(name) {
             recordUse(.lookup, of: path)
         }
         return .proceed
@@ -62,12 +60,13 @@ extension Tracee {
             tracer.filesOfMonitors.count < SharedFiles.maxFiles
         else { return }
 
-        tracer.filesOfMonitors[file, default: []].formUnion(use)
-        if tracer.filesOfMonitors[file]?.isState == true {
+        let uses = tracer.filesOfMonitors[file, default: []].union(use)
+        tracer.filesOfMonitors[file] = uses
+        if uses.isState {
             tracer.settings.sharedFiles?.recordState(in: file)
         }
         // A run that finds the state of another one may never write its own.
-        if tracer.filesOfMonitors[file]?.isState == true || tracer.settings.sharedFiles?.hasState(in: file) == true {
+        if uses.isState || tracer.settings.sharedFiles?.hasState(in: file) == true {
             tracer.record(
                 .sharedFiles,
                 "the monitor reads and writes \(file), which all runs share: keep it in $TMPDIR"

@@ -95,8 +95,7 @@ extension Page {
             let named = labels.isEmpty ? resolved : labels
             let name = named.isEmpty ? words.joined(separator: " ").shortened(to: 60) : Self.name(ofAlerts: named)
             let allWords = (request.target + text).split { !$0.isLetter && !$0.isNumber && !"._-".contains($0) }
-            // Times, indexes and measurements don't count, but addresses do, and names such as `web-2`.
-            let subject = allWords.filter { $0.first?.isLetter == true || IPAddress(String($0)) != nil }
+            let subject = allWords.filter(Self.isSubject)
             self.init(at: time, name: name, series: [subject.joined(separator: " ")])
             shape = subject.filter { !Self.mayBeID($0) }.joined(separator: " ").hashValue
             self.words = text.utf8.count <= Self.maxComparedBytes ? allWords : []
@@ -144,6 +143,11 @@ extension Page {
             return Dictionary(lines.compactMap { String($0.dropFirst(3)).cut(at: " = ") }) { $1 }
         }
         .filter { $0["alertname"] != nil }
+    }
+
+    /// Returns false for a time, an index or a measurement, but true for an address, or a name such as `web-2`.
+    private static func isSubject(_ word: Substring) -> Bool {
+        word.first?.isLetter == true || IPAddress(String(word)) != nil
     }
 
     /// Some names look the same, such as `NodeDown` or `server-1`.
@@ -244,7 +248,7 @@ extension Page {
     fileprivate func differsOnlyInIDs(from other: Page) -> Bool {
         !words.isEmpty
             && words.elementsEqual(other.words) { a, b in
-                a == b || [a, b].allSatisfy { $0.first?.isLetter == false && IPAddress(String($0)) == nil }
+                a == b || !Self.isSubject(a) && !Self.isSubject(b)
                     || a.count == b.count && (Self.mayBeID(a) || Self.mayBeID(b))
             }
     }

@@ -235,11 +235,8 @@ extension RunningScenario {
         if isUnused {
             // Unlike a watch, a correct monitor need not call at its start.
             let advice = "; only an outage for which a page is due can test that path"
-            gaps.append(
-                programs?.haveMonitored == true
-                    ? Gap(.passOfUpperLimit, reasons[0] + advice, effect: .warning)
-                    : Gap(.passOfUpperLimit, reasons[0] + advice)
-            )
+            let effect: Gap.Effect = programs?.haveMonitored == true ? .warning : .inconclusive
+            gaps.append(Gap(.passOfUpperLimit, reasons[0] + advice, effect: effect))
             gaps.append(Gap(.failureOfLowerLimit, reasons[0], effect: .explanation))
         }
 

@@ -80,9 +80,10 @@ final class StateSource: EarlySource {
         }
         guard let subject else { return gaps }
 
-        let forbidsAny = expectation.acceptsZero && !expectation.accepts(1)
         let wasGone = existence?.until.map { $0 <= window.start } == true
-        if let existence, existence.from < window.end, !wasGone || forbidsAny || !subject.isNeededInWindow {
+        if let existence, existence.from < window.end,
+            !wasGone || expectation.forbidsAnyEvent || !subject.isNeededInWindow
+        {
             return gaps
         }
         return gaps + [Gap(.passWithoutChange, subject.absence)]
