@@ -47,7 +47,7 @@ extension Tracee {
             if flags & O_ACCMODE != O_WRONLY || flags & O_EXCL != 0 {
                 checkSharing(of: path)
             }
-            recordUse(FileUse(openFlags: flags), of: path)
+            recordUse(FileUse(opening: path, flags: flags), of: path)
             if flags & O_TRUNC == 0, program.launch.role == .program, !program.owns(path) {
                 try tracer.checkPIDFile(path)
             }
@@ -125,7 +125,10 @@ extension Tracee {
         let isLock = words.contains { ["lock", "lockdir", "lockfile"].contains($0) }
         recordUse(isLock ? [.read, .write] : [], of: path)
         var status = stat()
-        guard lstat(path, &status) == 0 else { return try modify(path) }
+        guard lstat(path, &status) == 0 else {
+            recordUse(.addition, of: path)
+            return try modify(path)
+        }
 
         if let shared = fileOfAnotherMachine(at: path) {
             let text = "programs on different machines create \(shared): if that is a lock, keep it in $TMPDIR"

@@ -3,6 +3,7 @@
 #if os(Linux) && arch(x86_64)
 import FakeConsul
 import FakeConsulLibC
+import Scenarios
 
 /// The ways in which the monitors of a run have used a file.
 struct FileUse: OptionSet {
@@ -13,21 +14,30 @@ struct FileUse: OptionSet {
     /// A test whether the file exists.
     static let lookup = FileUse(rawValue: 2)
     static let write = FileUse(rawValue: 4)
-    static let append = FileUse(rawValue: 8)
+    /// A line in a log, or a new folder or link. Programs also look those up only to rotate or to create them.
+    static let addition = FileUse(rawValue: 8)
 
-    /// True if a monitor can observe what another one has left there. Loggers look their files up, to rotate them.
-    var isState: Bool { contains(.write) && !isDisjoint(with: [.read, .lookup]) || isSuperset(of: [.append, .read]) }
+    var isChange: Bool { !isDisjoint(with: [.write, .addition]) }
+    /// True if a monitor observes what another one has left there.
+    var isState: Bool { isChange && contains(.read) || isSuperset(of: [.write, .lookup]) }
 }
 
 extension FileUse {
-    init(openFlags flags: Int32) {
+    init(opening path: String, flags: Int32) {
+        let mayRead = flags & O_ACCMODE == O_RDWR && flags & (O_TRUNC | O_EXCL) == 0
         if flags & O_ACCMODE == O_RDONLY {
             self = flags & O_CREAT == 0 ? .read : [.read, .write]
-        } else if flags & O_APPEND != 0 {
-            self = .append
+        } else if flags & O_APPEND != 0, Self.isLog(path) {
+            self = .addition
         } else {
-            self = flags & O_ACCMODE == O_RDWR && flags & (O_TRUNC | O_EXCL) == 0 ? [.read, .write] : .write
+            self = mayRead ? [.read, .write] : .write
         }
+    }
+
+    /// Returns true for names such as `pager.log`, `log-1.txt` and `logs/pager`.
+    private static func isLog(_ path: String) -> Bool {
+        let words = path.split(separator: "/").suffix(2).flatMap { $0.lowercased().split { !$0.isLetter } }
+        return words.contains { ["log", "logs", "logfile"].contains($0) } || path.hasSuffix(".out")
     }
 }
 
@@ -36,17 +46,19 @@ extension FileUse {
 extension Tracee {
     /// These look up their destination only to see whether it is a folder.
     private static let fileTools = ["mv", "cp", "ln", "install"]
+    /// These inspect a link itself by default. Libraries mostly do that before they replace or delete a file.
+    private static let listingTools = ["find", "stat", "ls"]
     /// A monitor may keep its own state in `.cache`, so only the folders of compilers and package managers are exempt.
     private static let buildCaches: Set<Substring> = [
         "__pycache__", "go-build", "node-compile-cache", "node_modules", "pip", "uv", "deno", "caches",
     ]
 
     func lookUp(_ file: SystemCall.FileArgument, flags: Int32 = 0) throws -> SystemCall.Action {
-        // Libraries inspect the link itself before they replace a file, and the descriptor after they have opened it.
+        // Libraries inspect the descriptor after they have opened a file.
         let emptyPath: Int32 = 0x1000
-        guard flags & (AT_SYMLINK_NOFOLLOW | emptyPath) == 0, let path = try? absolutePath(of: file) else {
-            return .proceed
-        }
+        guard flags & emptyPath == 0, flags & AT_SYMLINK_NOFOLLOW == 0 || Self.listingTools.contains(name),
+            let path = try? absolutePath(of: file)
+        else { return .proceed }
 
         if !Files.isDirectory(path), !Self.fileTools.contains(name) {
             recordUse(.lookup, of: path)
@@ -72,6 +84,18 @@ extension Tracee {
                 "the monitor reads and writes \(file), which all runs share: keep it in $TMPDIR"
             )
         }
+    }
+}
+
+extension Tracer {
+    /// A monitor can observe a file in more ways than `FileUse` knows, such as by listing its folder.
+    var warningOfMonitorsFiles: LimitEncounter? {
+        guard !filesOfMonitors.values.contains(where: \.isState),
+            let file = filesOfMonitors.filter(\.value.isChange).keys.min()
+        else { return nil }
+
+        let text = "the monitor writes \(file), which all runs share: if a page depends on it, keep it in $TMPDIR"
+        return LimitEncounter(.filesOfMonitors, text)
     }
 }
 #endif

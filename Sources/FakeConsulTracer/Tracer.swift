@@ -103,7 +103,7 @@ final class Tracer: ProgramHost {
                 "\($0) never listened, so starts_in had no effect: let its command sleep first"
             )
         }
-        return ownEncounters + network.encounters + withoutPort
+        return ownEncounters + network.encounters + withoutPort + [warningOfMonitorsFiles].compactMap { $0 }
     }
 
     func log(_ event: @autoclosure () -> String) {

@@ -49,6 +49,9 @@ package struct Limit: Sendable, Equatable {
         a.name == b.name
     }
 
+    /// The end of each message about it.
+    var mention: String { "(limit: \(name))" }
+
     /// Returns the error for a file that would meet the limit.
     func error(_ problem: String, field: String) -> FakeConsulError {
         guard case .rejected(let cure) = answer else { return FakeConsulError(problem, field: field) }
@@ -72,7 +75,7 @@ package struct LimitEncounter: Sendable {
         period = time.map { $0...$0 }
     }
 
-    var text: String { "\(detail) (limit: \(limit.name))" }
+    var text: String { "\(detail) \(limit.mention)" }
 }
 
 extension [LimitEncounter] {
@@ -325,8 +328,14 @@ extension Limit {
         "All machines and all runs share your file system. In virtual time, the run notices a file that a program writes, "
             + "and that a program on another machine reads or locks, unless it is in a folder such as `.cache`. If the "
             + "scenario has a receiver, the run also notices a file outside `$TMPDIR` that a program or a watch's script "
-            + "both writes and reads, unless it is in a compiler's cache.",
+            + "writes, and also reads or looks up, unless it is in a compiler's cache.",
         .noticed("Every expectation that depends on programs is inconclusive", .programs, .all)
+    )
+    package static let filesOfMonitors = Limit(
+        "other files of a monitor",
+        "The run can't tell whether a monitor's log, folder or other file outside `$TMPDIR` affects a later run, for "
+            + "example because the monitor lists its folder. A file that no run writes counts as your input.",
+        .noticed("A warning names the file")
     )
 }
 
@@ -406,5 +415,6 @@ extension Limit {
             computingInService, flood,
         ]
         + [skippedCheck, unknownTarget, watchHandlers, uncountedRequests, overload, capacity, busyProgram]
-        + [metrics, controlRuns, latePages, longTTLs, healthyPeriod, realProcessIDs, sharedFiles, settings] + harmless
+        + [metrics, controlRuns, latePages, longTTLs, healthyPeriod, realProcessIDs, sharedFiles, filesOfMonitors]
+        + [settings] + harmless
 }

@@ -60,10 +60,12 @@ extension OutageTest {
     /// Each job with its targets.
     package var scrapeTargets: [String] { rows.first?.shown.alerts?.targets ?? [] }
 
-    /// The doubts about the scraped targets, and about a monitor's calls. Those about rules are in their notes.
+    /// The doubts about the scraped targets, and about a monitor's calls and files. Those about rules are in their notes.
     package var warnings: [String] {
         let ofPrograms = rows.filter { $0.shown.scenario.alertRules == nil }.flatMap { $0.shown.checks[0].warnings }
-        return (rows.flatMap { $0.shown.alerts?.assumptions ?? [] } + ofPrograms).unique.filter(isRelevant)
+        // Only the first run may have created the file.
+        let ofFiles = allRuns.flatMap(\.warnings).filter { $0.hasSuffix(Limit.filesOfMonitors.mention) }.prefix(1)
+        return (rows.flatMap { $0.shown.alerts?.assumptions ?? [] } + ofPrograms + ofFiles).unique.filter(isRelevant)
     }
 
     /// Returns false for the remark that nothing has called a receiver, if other runs have calls.

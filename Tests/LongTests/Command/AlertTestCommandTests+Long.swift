@@ -133,21 +133,32 @@ extension AlertTestCommandTests {
         expect(outcome.output + outcome.errors, contains: text)
     }
 
+    private static let sharingWarning = "Warning: the monitor writes"
+
     @Test(
         .enabled(if: TestSystem.permitsTracing, "needs Linux on x86-64, with ptrace and seccomp"),
-        .enabled(if: FileManager.default.isExecutableFile(atPath: "/usr/bin/curl"), "needs curl"),
+        .enabled(if: ["curl", "perl"].allSatisfy(TestSystem.hasProgram), "needs curl and perl"),
         arguments: [
             ("grep -q x seen || { echo x >> seen; $page; }", 3, "keep it in $TMPDIR"),
             ("[ -f seen ] || { touch seen; $page; }", 3, "keep it in $TMPDIR"),
             ("grep -q x $TMPDIR/seen || { echo x >> $TMPDIR/seen; $page; }", 0, "PASS"),
             ("[ -e seen ] || { date > seen; $page; }", 3, "keep it in $TMPDIR"),
             ("mkdir -p .cache; cat .cache/seen || { date > .cache/seen; $page; }", 3, "keep it in $TMPDIR"),
-            ("c=.cache/go-build; mkdir -p $c; date > $c/a; cat $c/a; $page", 0, "PASS"),
+            ("mkdir -p go-build/0; date > go-build/0/a; cat go-build/0/a; $page", 0, "PASS"),
             ("echo x > body; cat body; $page", 3, "keep it in $TMPDIR"),
             ("exec 9> lock; flock -n 9; $page", 3, "keep it in $TMPDIR"),
             ("mkdir a.lock && { $page; rmdir a.lock; }", 3, "keep it in $TMPDIR"),
-            ("mkdir -p var; [ -d var ]; [ -e log ]; date >> log; touch alive; cat page.sh; $page", 0, "PASS"),
-            ("date > $TMPDIR/new; mv $TMPDIR/new status; $page", 0, "PASS"),
+            ("find seen -mmin -30 | grep -q . || { touch seen; $page; }", 3, "keep it in $TMPDIR"),
+            ("stat -c %Y seen || { touch seen; $page; }", 3, "keep it in $TMPDIR"),
+            ("ls seen || { touch seen; $page; }", 3, "keep it in $TMPDIR"),
+            ("[ -e seen ] || { echo x >> seen; $page; }", 3, "keep it in $TMPDIR"),
+            (#"perl -e 'open F, "+>>seen"; seek F, 0, 0; exit 1 if <F>; print F 1' && $page"#, 3, "keep it in $TMPDIR"),
+            ("grep -q x a.log || { echo x >> a.log; $page; }", 3, "keep it in $TMPDIR"),
+            ("mkdir -p var; [ -d var ]; [ -e log ]; date >> log; touch alive; cat page.sh; $page", 0, sharingWarning),
+            ("mkdir -p logs; [ -e logs/a ]; date >> logs/a; $page", 0, sharingWarning),
+            ("date > $TMPDIR/new; mv $TMPDIR/new status; $page", 0, sharingWarning),
+            ("[ -d seen ] || mkdir seen; $page", 0, sharingWarning),
+            ("ln -sf a seen; $page", 0, sharingWarning),
         ] as [(String, Int32, String)],
         [
             #"program "m" { command = "while sleep 10; do curl -s localhost:8500/v1/health/state/any | sh page.sh; done" }"#,
@@ -161,6 +172,7 @@ extension AlertTestCommandTests {
         let outcome = try await run("a.hcl -seed 1 -only dead-client,critical-service", monitor: monitor)
         expectEqual(outcome.status, script.1, "\(outcome)")
         expect(outcome.output, contains: script.2)
+        expectEqual(outcome.output.contains(Self.sharingWarning), script.2 == Self.sharingWarning, "\(outcome)")
     }
 
     /// The run can't see that this monitor remembers its pages, because its marker is a folder.
