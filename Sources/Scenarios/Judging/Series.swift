@@ -200,6 +200,12 @@ struct Window {
     /// True if events from before the scenario count.
     var includesEarlyEvents: Bool { countsFrom.map { $0 < .zero } ?? true }
 
+    func counting(from time: Duration) -> Window {
+        var window = self
+        window.countsFrom = time
+        return window
+    }
+
     func starting(at time: Duration) -> Window {
         var window = self
         window.start = time

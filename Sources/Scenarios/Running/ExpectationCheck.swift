@@ -51,6 +51,11 @@ final class ExpectationCheck {
     /// Notices the start of the expectation, and the end of its step.
     func update() {
         if start == nil, source?.isAvailable != false, let time = triggerTime {
+            if time == .zero, let condition = trigger.condition,
+                let paging = run.sources[condition] as? any PagingSource
+            {
+                onset.replay(paging.pages, for: condition, until: run.startedAt)
+            }
             start = (time, countingStart(at: time))
         }
         if start != nil, stepEnd == nil, let step = trigger.enclosingStep, run.steps.hasEnded(step) {
@@ -69,10 +74,10 @@ final class ExpectationCheck {
                 return line + .nanoseconds(1)
             }
             // If the setup has met the condition, earlier events can violate an upper limit, but not meet a lower one.
-            if let earlyOnset = onset.time, time == .zero,
+            if let early = onset.start(before: run.startedAt), time == .zero,
                 onset.isAfterSetup || expected?.expectation.hasUpperLimit != false
             {
-                return min(earlyOnset - run.startedAt + .nanoseconds(1), .zero)
+                return early
             }
         default:
             break
@@ -259,8 +264,7 @@ final class ExpectationCheck {
                 || !run.hasSeenExpiry && passes(in: withHealing) { !wait.contains($0.at) } == true
         }
 
-        var recent = main
-        recent.countsFrom = max(main.start, run.timeline.steps.last?.at ?? .zero)
+        let recent = main.counting(from: max(main.start, run.timeline.steps.last?.at ?? .zero))
         return !run.hasSeenExpiry || (judge(in: recent, limits).number ?? 0) > 0
     }
 
@@ -324,16 +328,27 @@ final class ExpectationCheck {
         return alerts.gaps(of: expected.condition, expected.expectation, pages: pages)
     }
 
-    /// A program can react to a command's write before that command has exited, and so just before the window.
+    /// Judges a window, also with the events that may have come after its trigger although the run saw them before it.
     private func judge(in window: Window, _ limits: LimitLog) -> Judgement {
         let exact = judgeExactly(in: window, limits)
-        guard let start = run.lastMomentOfCommand(before: trigger, at: window.start),
-            source == nil || source?.series.statistic == .count
-        else { return exact }
+        guard source == nil || source?.series.statistic == .count else { return exact }
 
-        var wider = window
-        wider.countsFrom = start
-        let withReactions = judgeExactly(in: wider, limits)
+        if let start = run.lastMomentOfCommand(before: trigger, at: window.start) {
+            return revise(exact, with: judgeExactly(in: window.counting(from: start), limits))
+        }
+        guard let start = earliestOnset else { return exact }
+
+        let wider = judgeExactly(in: window.counting(from: start), limits).verdict
+        guard exact.verdict.isPass && wider.isFailure || exact.verdict.isFailure && wider.isPass else { return exact }
+
+        let reason =
+            "the condition in after became true before the scenario, and no sample shows the exact moment, which "
+            + #"decides the result; wait for lines of a program's output instead, or start at = "0s""#
+        return Judgement(.inconclusive(reason))
+    }
+
+    /// A program can react to a command's write before that command has exited, and so just before the window.
+    private func revise(_ exact: Judgement, with withReactions: Judgement) -> Judgement {
         guard exact.verdict.isPass, withReactions.verdict.isFailure else {
             return withReactions.verdict.isPass || exact.results.contains(.failureOfLowerLimit) ? withReactions : exact
         }
@@ -378,7 +393,21 @@ final class ExpectationCheck {
     /// not, or if nothing is known about that time.
     private var earlyStart: Duration? {
         guard onset.isAfterSetup, source is any EarlySource, expected?.condition.load == nil else { return nil }
-        return onset.time.flatMap { $0 < run.startedAt ? $0 - run.startedAt + .nanoseconds(1) : nil }
+        return onset.start(before: run.startedAt).flatMap { $0 < .zero ? $0 : nil }
+    }
+
+    /// The earliest time at which the condition in `after` can have become true before the scenario; nil if the run has
+    /// seen the exact moment.
+    private var earliestOnset: Duration? {
+        guard start?.time == .zero, onset.isAfterSetup, source == nil || source is any EarlySource,
+            let condition = trigger.condition, let seen = onset.start(before: run.startedAt)
+        else { return nil }
+
+        guard case .polls(let samples) = run.sources[condition].series.samples else {
+            // The rules are only evaluated at the end of the healthy period.
+            return run.scenario.needsRules(for: condition) ? onset.setupEnd.map { $0 - run.startedAt } : nil
+        }
+        return samples.last { $0.at < seen && !condition.threshold.holds(for: $0) }.map { $0.at + .nanoseconds(1) }
     }
 
     private func gaps(
@@ -416,26 +445,6 @@ final class ExpectationCheck {
         // The missing requests have arrived after the end.
         guard window.healedAt == nil else { return Judgement(.inconclusive(Judge.metAfterHealing)) }
         return window.graceEnd == nil ? Judgement(result, at: window.end) : Judgement(later)
-    }
-}
-
-/// The moment at which the condition in an `after` has become true between the setup and the scenario.
-private struct EarlyOnset {
-    /// False while the condition has been true ever since the setup.
-    private(set) var isAfterSetup = false
-    private var first: Instant?
-    private var isTrue = false
-
-    /// Nil if the condition is false again. The programs may only have passed through that state while they started.
-    var time: Instant? { isTrue ? first : nil }
-
-    mutating func record(isTrue: Bool, at time: Instant) {
-        self.isTrue = isTrue
-        if isTrue {
-            first = first ?? time
-        } else if !exchange(&isAfterSetup, with: true) {
-            first = nil
-        }
     }
 }
 

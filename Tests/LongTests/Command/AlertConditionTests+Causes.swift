@@ -179,6 +179,32 @@ extension AlertConditionTests {
     private static let agentIsUp = "curl -sfm1 localhost:8500/v1/agent/self -o /dev/null"
     private static let randomTexts = ["up", "up $(mktemp -u)", "up $(cat /proc/sys/kernel/random/uuid)"]
 
+    @Test(
+        .enabled(if: TestSystem.permitsTracing),
+        arguments: [
+            ("pages >= 1", "curl -sd down chat; sleep 0.5; echo error", 2),
+            ("pages >= 1", "echo error; sleep 0.5; curl -sd down chat", 0),
+            ("pages >= 2", "curl -sd down chat; sleep 0.2; echo error; sleep 0.2; curl -sd dead chat", 0),
+            ("alerts of Up >= 1", "sleep 200; echo error", 3),
+            ("alerts of Up >= 1", "echo fine", 0),
+            ("alerts of Down = 0", "sleep 200; echo error", 2),
+        ] as [(String, String, Int32)]
+    )
+    func pageBeforeTheScenario_startsThePeriod(condition: String, script: String, status: Int32) async throws {
+        let rules = "{alert: Up, expr: 'count(up) > 0'}, {alert: Down, expr: 'avg_over_time(up[5m]) == 0'}"
+        let scenario = """
+            duration = "1m"
+            \(condition.hasPrefix("pages") ? #"receiver "chat" {}"# : #"prometheus { rules = ["a.yml"] }"#)
+            program "app" { command = "\(script); sleep 9999" }
+            probe "errors" { of = "app"  output = "error" }
+            step { put = "a" }
+            expect { after = "\(condition)"  never = "lines of errors > 0" }
+            """
+        write(scenario, rules)
+        let outcome = try await BuiltCommand.run(["scenario", "run", folder.path + "/a.hcl", "-seed", "1"])
+        expectEqual(outcome.status, status, "\(outcome)")
+    }
+
     private func runMonitor(_ script: String, pages: Bool, _ blocks: String) async throws -> BuiltCommand.Outcome {
         let scenario = """
             receiver "chat" { pages = \(pages) }

@@ -103,6 +103,31 @@ extension ScenarioProgramTests {
         try await file_getsItsVerdict(text: text, status: status, message: message)
     }
 
+    /// The probe can't tell which of two changes between its samples has come first.
+    @Test(
+        arguments: [
+            ("touch $up; echo error", #"that = "lines of errors = 0""#, 3),
+            ("touch $up; echo error", #"that = "lines of errors = 1""#, 3),
+            ("touch $up; curl -s $kv/a", #"journal = { match = { path = "/v1/kv/a" }  at_most = 0 }"#, 3),
+            ("echo error; sleep 2; touch $up", #"that = "lines of errors = 0""#, 0),
+            ("touch $up; sleep 1.5; echo error", #"that = "lines of errors = 0""#, 2),
+            ("touch $up; echo error", #"that = "lines of errors <= 1""#, 0),
+        ] as [(String, String, Int32)]
+    )
+    func eventBetweenTwoEarlySamples_decidesNothing(command: String, expectation: String, status: Int32) async throws {
+        let text = """
+            duration = "30s"
+            program "app" { command = "kv=localhost:8500/v1/kv; up=$TMPDIR/up; \(command); sleep 999" }
+            probe "up" { of = "app"  file = "$TMPDIR/up" }
+            probe "errors" { of = "app"  output = "error" }
+            step { put = "a" }
+            expect { after = "passing of up = 1"  \(expectation) }
+            """
+        let outcome = try await run(text)
+        expectEqual(outcome.status, status, "\(outcome)")
+        expectEqual(outcome.output.contains("no sample shows the exact moment"), status == 3, "\(outcome)")
+    }
+
     @Test func run_warnsOfATTL_thatItDoesNotWaitFor() async throws {
         let text = Self.service(ttl: "30m", repeating: ":") + #"expect { always = "instances of api = 1" }"#
         try await file_getsItsVerdict(text: text, status: 0, message: "(limit: long TTLs)")

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+
+/// The moment at which the condition in an `after` has become true between the setup and the scenario.
+struct EarlyOnset {
+    /// False while the condition has been true ever since the setup.
+    private(set) var isAfterSetup = false
+    private(set) var setupEnd: Instant?
+    private var first: Instant?
+    private var isTrue = false
+
+    mutating func record(isTrue: Bool, at time: Instant) {
+        setupEnd = setupEnd ?? time
+        self.isTrue = isTrue
+        if isTrue {
+            first = first ?? time
+        } else if !exchange(&isAfterSetup, with: true) {
+            first = nil
+        }
+    }
+
+    /// Starts again with a condition's pages or alerts, which are only known once the scenario has begun.
+    mutating func replay(_ pages: [Page], for condition: Condition, until origin: Instant) {
+        guard let setupEnd else { return }
+
+        self = EarlyOnset()
+        let ends = condition.isCumulative ? [] : pages.map { ($0.until, -1) }
+        let changes = [(setupEnd, 0)] + pages.map { ($0.at, 1) } + ends
+        var count = 0
+        for (time, change) in Dictionary(changes, uniquingKeysWith: +).sorted(by: <) where time < origin {
+            count += change
+            record(isTrue: condition.threshold.holds(for: Double(count)), at: time)
+        }
+    }
+
+    /// Returns the first moment after it, on the scenario's clock. It is nil if the condition is false again, because
+    /// the programs may only have passed through that state while they started.
+    func start(before origin: Instant) -> Duration? {
+        guard isTrue, let first else { return nil }
+        return min(first - origin + .nanoseconds(1), .zero)
+    }
+}
