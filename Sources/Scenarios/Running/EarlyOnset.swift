@@ -4,20 +4,19 @@ import FakeConsul
 
 /// The moment at which the condition in an `after` has become true between the setup and the scenario.
 struct EarlyOnset {
-    /// False while the condition has been true ever since the setup.
+    /// False if the setup has already met the condition, whatever has happened since.
     private(set) var isAfterSetup = false
     private(set) var setupEnd: Instant?
     private var first: Instant?
     private var isTrue = false
 
     mutating func record(isTrue: Bool, at time: Instant) {
-        setupEnd = setupEnd ?? time
-        self.isTrue = isTrue
-        if isTrue {
-            first = first ?? time
-        } else if !exchange(&isAfterSetup, with: true) {
-            first = nil
+        if setupEnd == nil {
+            setupEnd = time
+            isAfterSetup = !isTrue
         }
+        self.isTrue = isTrue
+        first = first ?? (isTrue ? time : nil)
     }
 
     /// Starts again with a condition's pages or alerts, which are only known once the scenario has begun.
@@ -34,10 +33,12 @@ struct EarlyOnset {
         }
     }
 
-    /// Returns the first moment after it, on the scenario's clock. It is nil if the condition is false again, because
-    /// the programs may only have passed through that state while they started.
+    /// Returns the time from which events count, on the scenario's clock. It is nil if the condition is false again,
+    /// because the programs may only have passed through that state while they started.
     func start(before origin: Instant) -> Duration? {
         guard isTrue, let first else { return nil }
-        return min(first - origin + .nanoseconds(1), .zero)
+
+        // The event that has met a condition doesn't come after it.
+        return min(first - origin + .nanoseconds(isAfterSetup ? 1 : 0), .zero)
     }
 }

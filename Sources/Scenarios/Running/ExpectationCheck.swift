@@ -336,15 +336,11 @@ final class ExpectationCheck {
         if let start = run.lastMomentOfCommand(before: trigger, at: window.start) {
             return revise(exact, with: judgeExactly(in: window.counting(from: start), limits))
         }
-        guard let start = earliestOnset else { return exact }
+        guard let doubt = doubtfulStart else { return exact }
 
-        let wider = judgeExactly(in: window.counting(from: start), limits).verdict
-        guard exact.verdict.isPass && wider.isFailure || exact.verdict.isFailure && wider.isPass else { return exact }
-
-        let reason =
-            "the condition in after became true before the scenario, and no sample shows the exact moment, which "
-            + #"decides the result; wait for lines of a program's output instead, or start at = "0s""#
-        return Judgement(.inconclusive(reason))
+        let wider = judgeExactly(in: window.counting(from: doubt.time), limits).verdict
+        let differs = exact.verdict.isPass && wider.isFailure || exact.verdict.isFailure && wider.isPass
+        return differs ? Judgement(.inconclusive(doubt.reason)) : exact
     }
 
     /// A program can react to a command's write before that command has exited, and so just before the window.
@@ -392,22 +388,36 @@ final class ExpectationCheck {
     /// The start of its period if the programs have met the condition in `after` before the scenario; nil if they have
     /// not, or if nothing is known about that time.
     private var earlyStart: Duration? {
-        guard onset.isAfterSetup, source is any EarlySource, expected?.condition.load == nil else { return nil }
+        guard onset.isAfterSetup, source is any EarlySource, expected?.condition.load == nil,
+            let condition = trigger.condition, run.sources[condition].inputs.contains(.programs)
+        else { return nil }
         return onset.start(before: run.startedAt).flatMap { $0 < .zero ? $0 : nil }
     }
 
-    /// The earliest time at which the condition in `after` can have become true before the scenario; nil if the run has
-    /// seen the exact moment.
-    private var earliestOnset: Duration? {
-        guard start?.time == .zero, onset.isAfterSetup, source == nil || source is any EarlySource,
-            let condition = trigger.condition, let seen = onset.start(before: run.startedAt)
+    /// A time before the scenario from which events may count too, with the reason for a verdict that depends on it.
+    private var doubtfulStart: (time: Duration, reason: String)? {
+        guard start?.time == .zero, source == nil || source is any EarlySource, let condition = trigger.condition,
+            let seen = onset.start(before: run.startedAt), let setupEnd = onset.setupEnd
         else { return nil }
 
+        guard onset.isAfterSetup else {
+            let reason =
+                "the condition in after was true before your programs started, and only the events of their start meet "
+                + "the expectation; remove after to count them, or wait for a step"
+            return (seen, reason)
+        }
+
+        let problem =
+            "the condition in after became true before the scenario, and no sample shows the exact moment, which "
+            + "decides the result; "
+        let untested = #"leave the time before the scenario untested, with at = "0s""#
         guard case .polls(let samples) = run.sources[condition].series.samples else {
             // The rules are only evaluated at the end of the healthy period.
-            return run.scenario.needsRules(for: condition) ? onset.setupEnd.map { $0 - run.startedAt } : nil
+            return run.scenario.needsRules(for: condition) ? (setupEnd - run.startedAt, problem + untested) : nil
         }
-        return samples.last { $0.at < seen && !condition.threshold.holds(for: $0) }.map { $0.at + .nanoseconds(1) }
+        return samples.last { $0.at < seen && !condition.threshold.holds(for: $0) }.map {
+            ($0.at + .nanoseconds(1), problem + "wait for lines of the program's output instead, or " + untested)
+        }
     }
 
     private func gaps(

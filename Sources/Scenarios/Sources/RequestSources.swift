@@ -123,7 +123,25 @@ final class ProgramRequestSource: SeriesSource {
 
     func gaps(for expectation: Expectation, in window: Window) -> [Gap] {
         let start = window.countsFrom.map { run.startedAt + $0 }
-        return run.tracker?.gap(for: replicas, since: start).map { [$0] } ?? []
+        return (run.tracker?.gap(for: replicas, since: start).map { [$0] } ?? []) + gapsOfEarlyEvents(since: start)
+    }
+
+    /// The condition in an `after` can start a period before the scenario, and the series lacks that time.
+    private func gapsOfEarlyEvents(since start: Instant?) -> [Gap] {
+        guard let start, let tracker = run.tracker, statistic == .count || statistic == .errors else { return [] }
+
+        let times = statistic == .errors ? tracker.lastEarlyErrors : tracker.lastEarlyRequests
+        guard let last = replicas.compactMap({ times[$0] }).max(), last >= start else { return [] }
+
+        let text =
+            "the period includes \(statistic == .errors ? "an error" : "a request") "
+            + "\(ScenarioRun.time(run.startedAt - last)) before the scenario, which this condition can't count; use a "
+            + #"journal expectation, or leave that time untested, with at = "0s""#
+        // Most programs send requests while they start.
+        return [
+            Gap(.failureOfLowerLimit, text),
+            Gap(.passOfUpperLimit, text, effect: statistic == .errors ? .inconclusive : .warning),
+        ]
     }
 }
 

@@ -6,6 +6,9 @@ import FakeConsul
 final class RequestTracker {
     /// The locks, with their holders in place of the agents.
     private(set) var locks: [Timeline.Span] = []
+    /// For each replica, the times of its last request and of its last error before the scenario.
+    private(set) var lastEarlyRequests: [Int: Instant] = [:]
+    private(set) var lastEarlyErrors: [Int: Instant] = [:]
 
     private unowned let run: RunningScenario
     private var recorded: [RequestEvent] = []
@@ -71,7 +74,13 @@ final class RequestTracker {
     }
 
     private func append(_ response: RequestEvent.Response?, of sender: Int, at time: Instant) {
-        if time >= run.startedAt, !run.isOver, recorded.count < Self.maxEvents {
+        if time < run.startedAt {
+            if response == nil {
+                lastEarlyRequests[sender] = time
+            } else if response?.isError == true {
+                lastEarlyErrors[sender] = time
+            }
+        } else if !run.isOver, recorded.count < Self.maxEvents {
             recorded.append(RequestEvent(at: time - run.startedAt, load: sender, client: 0, response: response))
         }
     }

@@ -103,6 +103,57 @@ extension ScenarioProgramTests {
         try await file_getsItsVerdict(text: text, status: status, message: message)
     }
 
+    private static let afterTheSetup: [(command: String, blocks: String, status: Int32)] = [
+        ("echo error", #"expect { after = "value of on = 1"  never = "lines of errors > 0" }"#, 2),
+        ("sleep 1; echo error", #"expect { after = "value of on = 1"  that = "lines of errors >= 1" }"#, 3),
+        ("sleep 20; echo error", #"expect { after = "value of on = 1"  that = "lines of errors >= 1" }"#, 0),
+        ("echo fine", #"expect { after = "value of on = 1"  that = "lines of errors >= 1" }"#, 2),
+        (
+            "sleep 0.5; echo error; for n in 0 1; do curl -sXPUT -d $n localhost:8500/v1/kv/on; done",
+            #"expect { after = "value of on = 1"  never = "lines of errors > 0" }"#, 2
+        ),
+        (
+            "sleep 45",
+            #"load "a" { writers = 1  keys = "a/" }  "#
+                + #"expect { after = "index > 30"  always = "passing of ready = 1" }"#, 0
+        ),
+    ]
+
+    @Test(arguments: afterTheSetup)
+    func conditionOfTheSetup_onlyAddsViolations(command: String, blocks: String, status: Int32) async throws {
+        let ready = blocks.contains("ready") ? #"ready = "passing of ready = 1""# : ""
+        let text = """
+            duration = "30s"
+            given { put = "on"  value = "1" }
+            program "app" { command = "\(command); echo ready; sleep 999"  \(ready) }
+            probe "errors" { of = "app"  output = "error" }
+            probe "ready" { of = "app"  output = "ready" }
+            \(blocks)
+            """
+        let outcome = try await run(text)
+        expectEqual(outcome.status, status, "\(outcome)")
+    }
+
+    @Test(
+        arguments: [
+            ("echo ready; $bad", "errors of app = 0", 3), ("$bad; sleep 0.1; echo ready", "errors of app = 0", 0),
+            ("echo ready; sleep 0.1; $get", "requests of app >= 1", 3),
+            ("$get; sleep 0.1; echo ready", "requests of app >= 1", 2),
+        ] as [(String, String, Int32)]
+    )
+    func requestBeforeTheScenario_isNotOverlooked(command: String, condition: String, status: Int32) async throws {
+        let text = """
+            duration = "30s"
+            program "app" {
+              command = "get='curl -s localhost:8500/v1/kv/a'; bad=$get?dc=none; $get; \(command); sleep 999"
+            }
+            probe "ready" { of = "app"  output = "ready" }
+            expect { after = "lines of ready >= 1"  that = "\(condition)" }
+            """
+        let outcome = try await run(text)
+        expectEqual(outcome.status, status, "\(outcome)")
+    }
+
     /// The probe can't tell which of two changes between its samples has come first.
     @Test(
         arguments: [
