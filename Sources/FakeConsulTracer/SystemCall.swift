@@ -207,12 +207,14 @@ struct SystemCall: Sendable {
 
     /// The calls that test whether a file exists. They are harmless and frequent, so they only stop a monitor.
     static let lookups: [Self] = [
-        Self("stat", SYS_stat) { try $0.lookUp(.init(path: 0)) },
+        Self("stat", SYS_stat) { try $0.lookUp(.init(path: 0), into: .stat(in: 1)) },
         Self("access", SYS_access) { try $0.lookUp(.init(path: 0)) },
         Self("faccessat", SYS_faccessat) { try $0.lookUp(.init(descriptor: 0, path: 1)) },
         Self("faccessat2", 439) { try $0.lookUp(.init(descriptor: 0, path: 1), flags: $0.int(3)) },
-        Self("newfstatat", SYS_newfstatat) { try $0.lookUp(.init(descriptor: 0, path: 1), flags: $0.int(3)) },
-        Self("statx", SYS_statx) { try $0.lookUp(.init(descriptor: 0, path: 1), flags: $0.int(2)) },
+        Self("newfstatat", SYS_newfstatat) {
+            try $0.lookUp(.init(descriptor: 0, path: 1), flags: $0.int(3), into: .stat(in: 2))
+        },
+        Self("statx", SYS_statx) { try $0.lookUp(.init(descriptor: 0, path: 1), flags: $0.int(2), into: .statx) },
     ]
 
     private static let byNumber = Dictionary(uniqueKeysWithValues: (all + lookups).map { ($0.number, $0) })

@@ -47,7 +47,7 @@ extension Tracee {
             if flags & O_ACCMODE != O_WRONLY || flags & O_EXCL != 0 {
                 checkSharing(of: path)
             }
-            recordUse(FileUse(opening: path, flags: flags), of: path)
+            recordOpening(of: path, flags: flags)
             if flags & O_TRUNC == 0, program.launch.role == .program, !program.owns(path) {
                 try tracer.checkPIDFile(path)
             }

@@ -36,8 +36,7 @@ final class Tracer: ProgramHost {
     private(set) var agentsByProcess: [pid_t: Int] = [:]
     /// The files outside `TMPDIR` that programs have written, with the agents on the writers' machines.
     var writersByFile: [String: Set<Int>] = [:]
-    /// The files outside `TMPDIR` that monitors have used.
-    var filesOfMonitors: [String: FileUse] = [:]
+    var monitorFiles = MonitorFiles()
     private(set) lazy var network = ProgramNetwork(self)
     /// Nil if the programs see their real process IDs.
     private(set) var namespace: ProcessNamespace?
@@ -103,7 +102,7 @@ final class Tracer: ProgramHost {
                 "\($0) never listened, so starts_in had no effect: let its command sleep first"
             )
         }
-        return ownEncounters + network.encounters + withoutPort + [warningOfMonitorsFiles].compactMap { $0 }
+        return ownEncounters + network.encounters + withoutPort + monitorFiles.encounters
     }
 
     func log(_ event: @autoclosure () -> String) {

@@ -33,6 +33,9 @@ extension Tracee {
         if transfer == .buffer, file.st_mode & S_IFMT == S_IFCHR, Self.randomDevices.contains(file.st_rdev) {
             return .result(try writeRandomBytes(count, to: buffer))
         }
+        if file.st_mode & S_IFMT == S_IFREG {
+            recordRead()
+        }
         guard file.isSocket else { return .proceed }
 
         var call = socketCall(on: file.st_ino, timeout: SO_RCVTIMEO)

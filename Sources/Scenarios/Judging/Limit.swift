@@ -334,8 +334,14 @@ extension Limit {
     package static let filesOfMonitors = Limit(
         "other files of a monitor",
         "The run can't tell whether a monitor's log, folder or other file outside `$TMPDIR` affects a later run, for "
-            + "example because the monitor lists its folder. A file that no run writes counts as your input.",
+            + "example because the monitor lists its folder.",
         .noticed("A warning names the file")
+    )
+    package static let leftoverFiles = Limit(
+        "leftover files",
+        "A file that an earlier command has left outside `$TMPDIR` can silence a monitor, and looks like part of its "
+            + "configuration.",
+        .noticed("If a page is missing, the report names a recent file that the monitor first used in that period")
     )
 }
 
@@ -416,5 +422,5 @@ extension Limit {
         ]
         + [skippedCheck, unknownTarget, watchHandlers, uncountedRequests, overload, capacity, busyProgram]
         + [metrics, controlRuns, latePages, longTTLs, healthyPeriod, realProcessIDs, sharedFiles, filesOfMonitors]
-        + [settings] + harmless
+        + [leftoverFiles, settings] + harmless
 }

@@ -60,7 +60,7 @@ extension OutageTest {
     /// Each job with its targets.
     package var scrapeTargets: [String] { rows.first?.shown.alerts?.targets ?? [] }
 
-    /// The doubts about the scraped targets, and about a monitor's calls and files. Those about rules are in their notes.
+    /// The doubts about the scraped targets, and about a monitor's calls and files. Those about rules are in notes.
     package var warnings: [String] {
         let ofPrograms = rows.filter { $0.shown.scenario.alertRules == nil }.flatMap { $0.shown.checks[0].warnings }
         // Only the first run may have created the file.
@@ -107,7 +107,9 @@ extension OutageTest {
                 return "late: \(late.text) after \(brief(late.delay)), and the limit is \(brief(deadline))\(share)"
             }
 
-            let waited = row.longRun?.scenario.duration.map { $0 - start - .seconds(1) } ?? deadline
+            // An inconclusive run may have got the page.
+            let longRun = row.longRun.flatMap { $0.checks[0].verdict.isFailure ? $0 : nil }
+            let waited = longRun?.scenario.duration.map { $0 - start - .seconds(1) } ?? deadline
             let remarks = [run.findings.first?.text, row.longRun?.checks[0].remark, check.remark]
             let causes = remarks.compactMap { $0 }.filter(isRelevant)
             return "no page within \(brief(waited))\(share)" + (causes.first.map { "; " + $0 } ?? "")

@@ -17,6 +17,8 @@ struct LimitLog {
             switch encounter.limit {
             // The programs may take their time until the scenario starts.
             case .computing, .computingInService: encounter.period.map { $0.upperBound >= run.startedAt } == true
+            // It only explains a missing page.
+            case .leftoverFiles: false
             default: true
             }
         }

@@ -219,6 +219,10 @@ extension RunningScenario {
         }
 
         let period = startedAt + window.start...startedAt + max(window.start, min(window.end, now))
+        gaps += (programs?.encounters ?? []).filter {
+            $0.limit == .leftoverFiles && $0.period?.overlaps(period) == true
+        }.map { Gap(.failureOfLowerLimit, $0, effect: .explanation) }
+
         let down = receivers.first { receiver in
             guard let rejection = receiver.rejections.last(where: period.contains) else { return false }
             return !receiver.calls.contains { $0.at > rejection && $0.at < period.upperBound }

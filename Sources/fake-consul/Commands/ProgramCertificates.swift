@@ -31,9 +31,11 @@ struct ProgramCertificates {
         material.key = PEMBlock.first(in: agent.key)?.bytes ?? []
 
         folder = try TemporaryFolder(modeForRoot: 0o755)
-        variables = (["CONSUL_CACERT"] + (hosts.isEmpty ? [] : Self.trustVariables)).map { [folder] in
-            "\($0)=\(folder.path)/ca.pem"
-        }
+        let (authority, wgetSettings) = (folder.path + "/ca.pem", folder.path + "/wgetrc")
+        // With GnuTLS, wget reads none of those variables.
+        let ofHosts = Self.trustVariables.map { "\($0)=\(authority)" } + ["SYSTEM_WGETRC=" + wgetSettings]
+        variables = ["CONSUL_CACERT=" + authority] + (hosts.isEmpty ? [] : ofHosts)
+        try Files.replace(wgetSettings, with: Array("ca_certificate = \(authority)\n".utf8), syncs: false, mode: 0o644)
         try Files.replace(files.authority, with: Array(agent.authority.utf8), syncs: false, mode: 0o644)
         try Files.replace(files.certificate, with: Array(agent.certificate.utf8), syncs: false, mode: 0o644)
         try Files.replace(files.key, with: Array(agent.key.utf8), syncs: false, mode: 0o600)

@@ -159,6 +159,21 @@ extension AlertTestCommandTests {
             ("date > $TMPDIR/new; mv $TMPDIR/new status; $page", 0, sharingWarning),
             ("[ -d seen ] || mkdir seen; $page", 0, sharingWarning),
             ("ln -sf a seen; $page", 0, sharingWarning),
+            ("mkdir -p caches; [ -f caches/seen ] || { touch caches/seen; $page; }", 3, "keep it in $TMPDIR"),
+            (
+                #"perl -e 'open F, "+>>a.txt"; seek F, 0, 0; exit 1 if <F>; print F 1' && $page"#, 3,
+                "keep it in $TMPDIR"
+            ),
+            (#"perl -e 'open F, "+>>a.txt"; print F 1'; $page"#, 0, sharingWarning),
+            ("[ -e a.csv ] || echo time >> a.csv; date >> a.csv; $page", 0, sharingWarning),
+            ("touch a.log; stat -c %s a.log; $page", 0, sharingWarning),
+            ("mkdir -p old; date > old/a; find old -type f -mtime +7 -delete; $page", 0, sharingWarning),
+            ("date > new; chmod 644 new; mv new status; $page", 0, sharingWarning),
+            (
+                "m=$TMPDIR/m; touch $m; [ $(($(date +%s) - $(stat -c %Z $m))) = 0 ] && "
+                    + "perl -e 'exit abs(time - (stat $ARGV[0])[10]) > 0' $m && $page",
+                0, "PASS"
+            ),
         ] as [(String, Int32, String)],
         [
             #"program "m" { command = "while sleep 10; do curl -s localhost:8500/v1/health/state/any | sh page.sh; done" }"#,
@@ -173,6 +188,38 @@ extension AlertTestCommandTests {
         expectEqual(outcome.status, script.1, "\(outcome)")
         expect(outcome.output, contains: script.2)
         expectEqual(outcome.output.contains(Self.sharingWarning), script.2 == Self.sharingWarning, "\(outcome)")
+    }
+
+    @Test(.enabled(if: TestSystem.permitsTracing), .enabled(if: TestSystem.hasProgram("curl")))
+    func missingPage_namesAFileFromAnEarlierCommand() async throws {
+        let script =
+            "grep -q critical || exit 0; [ -f seen ] || { touch seen; curl -sd down https://hooks.slack.com/a; }"
+        folder.write(Array(script.utf8), to: "page.sh")
+        for text in ["delete the old file", "/seen, which was there before this run"] {
+            expect(try await run("a.hcl -seed 1 -only dead-client", monitor: Self.script).output, contains: text)
+        }
+    }
+
+    @Test(.enabled(if: TestSystem.permitsTracing))
+    func fileOfAWatchAndAProgram_needsAnotherCure() async throws {
+        folder.write(Array("cat > checks".utf8), to: "page.sh")
+        let monitor = Self.script + #" program "m" { command = "while sleep 10; do cat checks; done" }"#
+        let outcome = try await run("a.hcl -seed 1 -only dead-client", monitor: monitor)
+        expectEqual(outcome.status, 3, "\(outcome)")
+        expect(outcome.output, contains: "run `consul watch` in the program's command")
+    }
+
+    /// Debian's wget ignores `SSL_CERT_FILE`, and checks the certificate only after the handshake.
+    @Test(
+        .enabled(if: TestSystem.permitsTracing),
+        .enabled(if: TestSystem.hasProgram("wget")),
+        arguments: [("", 0), ("unset SSL_CERT_FILE SYSTEM_WGETRC; ", 3)] as [(String, Int32)]
+    )
+    func wget_reachesAReceiver(prefix: String, status: Int32) async throws {
+        let script = prefix + "grep -q critical && wget -qO- --post-data down https://hooks.slack.com/a"
+        folder.write(Array(script.utf8), to: "page.sh")
+        let outcome = try await run("a.hcl -seed 1 -only dead-client", monitor: Self.script)
+        expectEqual(outcome.status, status, "\(outcome)")
     }
 
     /// The run can't see that this monitor remembers its pages, because its marker is a folder.
