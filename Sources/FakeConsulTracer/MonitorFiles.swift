@@ -5,13 +5,16 @@ import FakeConsul
 import FakeConsulLibC
 import Scenarios
 
-/// The files outside `TMPDIR` that the monitors of a run have used.
+/// The files that the monitors of a run have used.
 ///
-/// All runs share those files. A list of the problems that have paged, a marker or a lock can therefore silence a
-/// monitor in another run. A file that looks like such state makes a run inconclusive. Other changes get a warning.
+/// All runs share the files outside `TMPDIR`. A list of the problems that have paged, a marker or a lock can therefore
+/// silence a monitor in another run. A file that looks like such state makes a run inconclusive, and any other change
+/// gets a warning.
 struct MonitorFiles {
     /// True once a monitor has opened a file with the mode `a+`, so that only its reads show what the file is.
     var hasReadableLog = false
+    /// The virtual times at which the files inside `TMPDIR` were created, by inode.
+    var birthTimes: [ino_t: timespec] = [:]
 
     private var uses: [String: FileUse] = [:]
     /// The last file that an earlier command may have left, with the time of its first use.
@@ -19,6 +22,10 @@ struct MonitorFiles {
 
     /// An older file is probably part of the monitor or of the system. The unit is seconds.
     private static let maxAgeOfLeftover = 7 * 86_400
+    private static let suffixesOfInputs = [
+        ".conf", ".cfg", ".ini", ".env", ".yml", ".yaml", ".toml", ".hcl", "rc", ".pem", ".crt", ".tmpl", ".sh", ".py",
+        ".js", ".rb", ".pl",
+    ]
     private static let maxNamedFiles = 3
 
     /// Returns all uses of the file so far.
@@ -35,9 +42,20 @@ struct MonitorFiles {
     }
 
     private static func mayBeLeftover(_ file: String) -> Bool {
+        guard !["/etc/", "/usr/"].contains(where: file.hasPrefix), !suffixesOfInputs.contains(where: file.hasSuffix)
+        else { return false }
+
         var status = stat()
         return stat(file, &status) == 0 && status.st_mode & (S_IFMT | S_IXUSR) == S_IFREG
             && time(nil) - status.st_mtim.tv_sec < maxAgeOfLeftover
+    }
+
+    /// Returns a shared file that a monitor has changed, and that its last output reports as missing.
+    func missingFile(in output: String) -> String? {
+        let errors = output.split(separator: "\n").filter { $0.lowercased().contains("no such file") }
+        return uses.filter(\.value.isChange).keys.sorted().first { file in
+            file.split(separator: "/").last.map { name in errors.contains { $0.contains(name) } } == true
+        }
     }
 
     /// The doubts that remain if no file looks like state. For example, a monitor can list a folder to find a marker.
@@ -54,9 +72,7 @@ struct MonitorFiles {
             found.append(LimitEncounter(.filesOfMonitors, text))
         }
         if let leftover {
-            let text =
-                "the monitor has inspected \(leftover.file), which was there before this run: if an earlier test has "
-                + "left it, delete it"
+            let text = "the monitor has inspected \(leftover.file), which may be its state from an earlier test"
             found.append(LimitEncounter(.leftoverFiles, text, at: leftover.at))
         }
         return found

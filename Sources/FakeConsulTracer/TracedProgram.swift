@@ -155,6 +155,11 @@ final class TracedProgram: ProgramHandle {
         {
             tracer.record(.sharedFiles, lastConflict)
         }
+        if launch.isMonitor, launch.role == .program, status != 0, !isKilled,
+            let file = tracer.monitorFiles.missingFile(in: String(tail.suffix(2_000)))
+        {
+            tracer.record(.sharedFiles, "a parallel run may have removed \(file): keep it in $TMPDIR")
+        }
         launch.onExit(status, tail)
     }
 

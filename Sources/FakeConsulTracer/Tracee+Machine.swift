@@ -170,16 +170,20 @@ extension Tracee {
 
         // The clock for files lags a little.
         let start = time(nil) - 1
-        return .then { [clock = tracer.clock] result in
+        let recordsBirth = program.launch.isMonitor && access(path, F_OK) != 0
+        return .then { [tracer] result in
             guard result >= 0, let folder = Files.realPath(of: Files.directory(of: path)) else { return result }
             guard (folder + "/").hasPrefix(root + "/") else { return result }
 
-            let now = clock.read()
+            let now = tracer.clock.read()
             let virtual = timespec(tv_sec: Int(now.seconds), tv_nsec: Int(now.nanoseconds % 1_000_000_000))
             for name in [path, folder] {
                 var file = stat()
                 if lstat(name, &file) == 0, file.st_mtim.tv_sec >= start, file.st_mtim.tv_sec <= time(nil) + 1 {
                     utimensat(AT_FDCWD, name, [virtual, virtual], AT_SYMLINK_NOFOLLOW)
+                    if recordsBirth, name == path, tracer.monitorFiles.birthTimes.count < SharedFiles.maxFiles {
+                        tracer.monitorFiles.birthTimes[file.st_ino] = virtual
+                    }
                 }
             }
             return result

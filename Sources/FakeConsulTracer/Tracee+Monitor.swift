@@ -1,20 +1,16 @@
 // SPDX-License-Identifier: MIT
 
 #if os(Linux) && arch(x86_64)
+import CFakeConsulTracer
 import FakeConsul
 import FakeConsulLibC
 
 /// The system calls through which a monitor can remember what it has reported. See `MonitorFiles`.
 extension Tracee {
-    /// The layout of the result of `stat` or `statx`, with the index of the argument that points to it.
-    struct FileStatus {
-        let argument: Int
-        let modificationTime: Int
-        /// The offsets of the times of the last change and of the creation, which no call can set.
-        let realTimes: [Int]
-
-        static func stat(in argument: Int) -> Self { Self(argument: argument, modificationTime: 88, realTimes: [104]) }
-        static let statx = Self(argument: 4, modificationTime: 112, realTimes: [80, 96])
+    /// The result of a call, with the index of the argument that points to it.
+    enum FileStatus {
+        case stat(in: Int)
+        case statx
     }
 
     /// These look a file up only to learn its type or its mode.
@@ -32,36 +28,48 @@ extension Tracee {
         guard let path = try? absolutePath(of: file) else { return .proceed }
 
         if program.owns(path) {
-            return status.map(replaceRealTimes) ?? .proceed
+            return status.map { replaceRealTimes(in: $0, of: path, flags: flags) } ?? .proceed
         }
-        if mayDecide(byLookupWith: flags), !Files.isDirectory(path) {
+        if mayDecide(byLookingUp: path, flags: flags), !Files.isDirectory(path) {
             recordUse(.lookup, of: path)
         }
         return .proceed
     }
 
     /// Libraries inspect the descriptor after they have opened a file, and the link itself before they replace one.
-    private func mayDecide(byLookupWith flags: Int32) -> Bool {
-        let emptyPath: Int32 = 0x1000
+    private func mayDecide(byLookingUp path: String, flags: Int32) -> Bool {
+        let (emptyPath, timesOfStatx): (Int32, Int32) = (0x1000, 0x8E0)
         guard flags & emptyPath == 0 else { return false }
 
         switch name {
         case "stat":
-            return true
+            // A script that only asks for the size rotates a log.
+            return callNumber != SYS_statx || int(3) & timesOfStatx != 0
         case "find":
-            let arguments = ((try? Files.read("/proc/\(id)/cmdline")) ?? []).split(separator: 0)
-            return !arguments.contains { $0.elementsEqual("-delete".utf8) || $0.elementsEqual("rm".utf8) }
+            // A search that doesn't name the file removes old ones.
+            let arguments = String(decoding: (try? Files.read("/proc/\(id)/cmdline")) ?? [], as: UTF8.self)
+            let file = path.split(separator: "/").last
+            return arguments.split(separator: "\0").contains { $0.split(separator: "/").last == file }
         case let name:
             return flags & AT_SYMLINK_NOFOLLOW == 0 && !Self.fileTools.contains(name)
         }
     }
 
-    /// Gives a file in `TMPDIR` its virtual modification time in place of the real ones.
-    private func replaceRealTimes(in status: FileStatus) -> SystemCall.Action {
-        let address = self[status.argument]
+    /// No call can set the times of a file's last change and of its creation, so the results get the virtual ones.
+    private func replaceRealTimes(in status: FileStatus, of path: String, flags: Int32) -> SystemCall.Action {
+        var file = stat()
+        guard fstatat(AT_FDCWD, path, &file, flags & AT_SYMLINK_NOFOLLOW) == 0 else { return .proceed }
+
+        let birth = tracer.monitorFiles.birthTimes[file.st_ino] ?? file.st_mtim
+        let (changeInStat, birthInStatx, changeInStatx) = (104, 80, 96)
+        let times =
+            switch status {
+            case .stat(let argument): [(self[argument] &+ changeInStat, file.st_mtim)]
+            case .statx: [(self[4] &+ birthInStatx, birth), (self[4] &+ changeInStatx, file.st_mtim)]
+            }
         return .then { [self] result in
-            for offset in status.realTimes where result == 0 {
-                try write(read(timespec.self, at: address &+ status.modificationTime), to: address &+ offset)
+            for (address, time) in times where result == 0 {
+                try write(time, to: address)
             }
             return result
         }

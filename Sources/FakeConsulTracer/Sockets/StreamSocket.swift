@@ -29,8 +29,6 @@ final class StreamSocket: InternetSocket {
     /// The host of the scenario's receiver that it is connected to, which speaks HTTP and HTTPS at every port.
     private var receiver: String?
     private var mayStartTLS = false
-    /// The start of a TLS handshake with a receiver, until the program has sent a request.
-    private var handshakeStart: Instant?
     /// The bytes sent since the last pause. The simulated network has no flow control.
     private var sentCount = 0
 
@@ -206,14 +204,14 @@ final class StreamSocket: InternetSocket {
 
         if exchange(&mayStartTLS, with: false), bytes.first == Self.tlsHandshake {
             tls = network.acceptTLS()
-            handshakeStart = tracer.testbed.now
         }
         guard let tls else { return send(bytes) }
 
         let progress = bytes.withUnsafeBytes { tls.receive($0) { send(Array($0)) } }
         deliver(tls.takeOutput())
-        if case .failed(let reason) = progress, receiver != nil {
-            recordFailureOfTLS(reason)
+        if case .failed(let reason) = progress, let receiver {
+            let advice = "set the receiver's host, and let the program trust the CA in $SSL_CERT_FILE"
+            tracer.record(.outsideServer, "an HTTPS connection to \(receiver) has failed (\(reason)): \(advice)")
         } else if case .failed(let reason) = progress {
             tracer.recordNote("a connection to the HTTPS port has failed (\(reason)): trust the CA in $CONSUL_CACERT")
         }
@@ -222,14 +220,7 @@ final class StreamSocket: InternetSocket {
         }
     }
 
-    private func recordFailureOfTLS(_ reason: String) {
-        handshakeStart = nil
-        let advice = "set the receiver's host, and let the program trust the CA in $SSL_CERT_FILE"
-        tracer.record(.outsideServer, "an HTTPS connection to \(receiver ?? "") has failed (\(reason)): \(advice)")
-    }
-
     private func send(_ bytes: [UInt8]) {
-        handshakeStart = nil
         if let localPeer {
             return localPeer.receive(.data(bytes))
         }
@@ -243,11 +234,6 @@ final class StreamSocket: InternetSocket {
     }
 
     override func inputEnded(isReset: Bool) {
-        // Some clients check the certificate after the handshake. A pool keeps its spare connections for longer.
-        if let handshakeStart, state == .connected, tracer.testbed.now < handshakeStart + .seconds(1) {
-            recordFailureOfTLS("the program closed it without a request")
-        }
-
         if isReset {
             disconnect(with: .failed(.reset))
         } else if state == .connected {

@@ -10,6 +10,9 @@ struct EarlyOnset {
     private var first: Instant?
     private var isTrue = false
 
+    /// True if the condition was true at some time, but is false again.
+    var hasPassed: Bool { first != nil && !isTrue }
+
     mutating func record(isTrue: Bool, at time: Instant) {
         if setupEnd == nil {
             setupEnd = time

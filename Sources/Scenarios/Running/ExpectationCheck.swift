@@ -224,9 +224,24 @@ final class ExpectationCheck {
         case .that, .always, .never, .journal: break
         }
 
+        var judgement = judgeAllWindows(limits)
+        if let condition = trigger.condition, (run.sources[condition] as? ProgramRequestSource)?.lastEarlyEvent != nil {
+            judgement.warnings.append(
+                "\(condition.text): the condition in after doesn't count the program's start; wait for its lines, or "
+                    + "for the requests of a path"
+            )
+        }
+        return judgement
+    }
+
+    private func judgeAllWindows(_ limits: LimitLog) -> Judgement {
         let (main, other) = windows
         guard let main else {
-            return Judgement(.inconclusive("never evaluated, because its start time or trigger did not come"))
+            let cause =
+                onset.isAfterSetup && onset.hasPassed
+                ? "the condition in after was only true for a while before the scenario"
+                : "its start time or trigger did not come"
+            return Judgement(.inconclusive("never evaluated, because " + cause))
         }
 
         if usesRules, !decidedEnds.contains(main.end) {

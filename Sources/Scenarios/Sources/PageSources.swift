@@ -219,10 +219,6 @@ extension RunningScenario {
         }
 
         let period = startedAt + window.start...startedAt + max(window.start, min(window.end, now))
-        gaps += (programs?.encounters ?? []).filter {
-            $0.limit == .leftoverFiles && $0.period?.overlaps(period) == true
-        }.map { Gap(.failureOfLowerLimit, $0, effect: .explanation) }
-
         let down = receivers.first { receiver in
             guard let rejection = receiver.rejections.last(where: period.contains) else { return false }
             return !receiver.calls.contains { $0.at > rejection && $0.at < period.upperBound }
@@ -241,7 +237,11 @@ extension RunningScenario {
             let advice = "; only an outage for which a page is due can test that path"
             let effect: Gap.Effect = programs?.haveMonitored == true ? .warning : .inconclusive
             gaps.append(Gap(.passOfUpperLimit, reasons[0] + advice, effect: effect))
-            gaps.append(Gap(.failureOfLowerLimit, reasons[0], effect: .explanation))
+        }
+        let leftover = programs?.encounters.first { $0.limit == .leftoverFiles && $0.period?.overlaps(period) == true }
+        let causes = [isUnused ? reasons[0] : nil, leftover?.text].compactMap { $0 }
+        if !causes.isEmpty {
+            gaps.append(Gap(.failureOfLowerLimit, causes.joined(separator: "; "), effect: .explanation))
         }
 
         let ends = timeline.faults.map { $0.to ?? Window.never } + timeline.steps.map(\.at)

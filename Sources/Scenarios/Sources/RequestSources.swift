@@ -126,12 +126,17 @@ final class ProgramRequestSource: SeriesSource {
         return (run.tracker?.gap(for: replicas, since: start).map { [$0] } ?? []) + gapsOfEarlyEvents(since: start)
     }
 
-    /// The condition in an `after` can start a period before the scenario, and the series lacks that time.
-    private func gapsOfEarlyEvents(since start: Instant?) -> [Gap] {
-        guard let start, let tracker = run.tracker, statistic == .count || statistic == .errors else { return [] }
+    /// The last event before the scenario that the series would have counted.
+    var lastEarlyEvent: Instant? {
+        guard let tracker = run.tracker, statistic == .count || statistic == .errors else { return nil }
 
         let times = statistic == .errors ? tracker.lastEarlyErrors : tracker.lastEarlyRequests
-        guard let last = replicas.compactMap({ times[$0] }).max(), last >= start else { return [] }
+        return replicas.compactMap { times[$0] }.max()
+    }
+
+    /// The condition in an `after` can start a period before the scenario, and the series lacks that time.
+    private func gapsOfEarlyEvents(since start: Instant?) -> [Gap] {
+        guard let start, let last = lastEarlyEvent, last >= start else { return [] }
 
         let text =
             "the period includes \(statistic == .errors ? "an error" : "a request") "

@@ -151,7 +151,10 @@ extension AlertConditionTests {
         ),
         ("curl -sd up http://beat/", stepAtZero + #"that = "calls of beat >= 1"  within = "20s" }"#, 2, "got 0"),
         ("curl -sd up http://beat/", #"expect { at = "0s"  that = "calls of beat >= 1" }"#, 2, "got 0"),
-        ("curl -sd up http://beat/", #"expect { after = "index >= 1"  that = "calls of beat >= 1" }"#, 2, "got 0"),
+        (
+            "curl -sd up http://beat/", #"expect { after = "index >= 1"  that = "calls of beat >= 1" }"#, 3,
+            "remove after"
+        ),
         ("curl -sd up http://beat/", #"expect { after = "index >= 1"  never = "calls of beat >= 1" }"#, 2, "got 1"),
         ("curl -sd up http://beat/", stepAtZero + #"never = "calls of beat > 0" }"#, 0, "PASS"),
         (

@@ -168,6 +168,14 @@ extension AlertTestCommandTests {
             ("[ -e a.csv ] || echo time >> a.csv; date >> a.csv; $page", 0, sharingWarning),
             ("touch a.log; stat -c %s a.log; $page", 0, sharingWarning),
             ("mkdir -p old; date > old/a; find old -type f -mtime +7 -delete; $page", 0, sharingWarning),
+            ("mkdir -p old; date > old/a; find old -type f -mtime +7 | xargs -r rm; $page", 0, sharingWarning),
+            ("find . -name seen -mmin -30 | grep -q . || { touch seen; $page; }", 3, "keep it in $TMPDIR"),
+            ("date >> trace; stat -c %s trace; $page", 0, sharingWarning),
+            (
+                "m=$TMPDIR/m; [ -e $m ] && exit; t=$(date +%s); date > $m; sleep 5; date >> $m; "
+                    + "[ $(stat -c %W $m) = $t -o $(stat -c %W page.sh) = 0 ] && $page",
+                0, "PASS"
+            ),
             ("date > new; chmod 644 new; mv new status; $page", 0, sharingWarning),
             (
                 "m=$TMPDIR/m; touch $m; [ $(($(date +%s) - $(stat -c %Z $m))) = 0 ] && "
@@ -195,9 +203,22 @@ extension AlertTestCommandTests {
         let script =
             "grep -q critical || exit 0; [ -f seen ] || { touch seen; curl -sd down https://hooks.slack.com/a; }"
         folder.write(Array(script.utf8), to: "page.sh")
-        for text in ["delete the old file", "/seen, which was there before this run"] {
+        for text in ["delete the old file", "/seen, which may be its state from an earlier test"] {
             expect(try await run("a.hcl -seed 1 -only dead-client", monitor: Self.script).output, contains: text)
         }
+
+        folder.write(Array("grep -q critical || exit 0; cat a.conf $SSL_CERT_FILE".utf8), to: "page.sh")
+        folder.write([], to: "a.conf")
+        let outcome = try await run("a.hcl -seed 1 -only dead-client", monitor: Self.script)
+        expect(!outcome.output.contains("earlier test"), "\(outcome)")
+    }
+
+    /// The program removes its own file, as a parallel run would.
+    @Test(.enabled(if: TestSystem.permitsTracing), arguments: [("rm new; mv new status", 3), ("cat other", 2)])
+    func crash_isInconclusive_ifASharedFileIsMissing(command: String, status: Int) async throws {
+        let monitor = #"receiver "slack" {} program "m" { command = "sleep 30; date > new; \#(command)" }"#
+        let outcome = try await run("a.hcl -seed 1 -only dead-client", monitor: monitor)
+        expectEqual(Int(outcome.status), status, "\(outcome)")
     }
 
     @Test(.enabled(if: TestSystem.permitsTracing))
@@ -209,17 +230,12 @@ extension AlertTestCommandTests {
         expect(outcome.output, contains: "run `consul watch` in the program's command")
     }
 
-    /// Debian's wget ignores `SSL_CERT_FILE`, and checks the certificate only after the handshake.
-    @Test(
-        .enabled(if: TestSystem.permitsTracing),
-        .enabled(if: TestSystem.hasProgram("wget")),
-        arguments: [("", 0), ("unset SSL_CERT_FILE SYSTEM_WGETRC; ", 3)] as [(String, Int32)]
-    )
-    func wget_reachesAReceiver(prefix: String, status: Int32) async throws {
-        let script = prefix + "grep -q critical && wget -qO- --post-data down https://hooks.slack.com/a"
-        folder.write(Array(script.utf8), to: "page.sh")
+    /// Debian's wget ignores `SSL_CERT_FILE`.
+    @Test(.enabled(if: TestSystem.permitsTracing), .enabled(if: TestSystem.hasProgram("wget")))
+    func wget_reachesAReceiver() async throws {
+        folder.write(Array("grep -q critical && wget -qO- --post-data a https://hooks.slack.com/a".utf8), to: "page.sh")
         let outcome = try await run("a.hcl -seed 1 -only dead-client", monitor: Self.script)
-        expectEqual(outcome.status, status, "\(outcome)")
+        expectEqual(outcome.status, 0, "\(outcome)")
     }
 
     /// The run can't see that this monitor remembers its pages, because its marker is a folder.

@@ -154,6 +154,23 @@ extension ScenarioProgramTests {
         expectEqual(outcome.status, status, "\(outcome)")
     }
 
+    @Test(
+        arguments: [
+            ("requests of app >= 1", 3, "the condition in after doesn't count"),
+            ("requests of app >= 2", 0, "the condition in after doesn't count"),
+            ("value of a = 1", 3, "was only true for a while before the scenario"),
+        ] as [(String, Int32, String)]
+    )
+    func conditionThatMissesTheStart_saysSo(condition: String, status: Int32, message: String) async throws {
+        let later = status == 0 ? "sleep 10; curl -s $a; curl -s $a;" : ""
+        let text = """
+            duration = "30s"
+            program "app" { command = "a=localhost:8500/v1/kv/a; for n in 1 0; do curl -sXPUT -d $n $a; done; \(later) sleep 999" }
+            expect { after = "\(condition)"  always = "leader elected" }
+            """
+        try await file_getsItsVerdict(text: text, status: status, message: message)
+    }
+
     /// The probe can't tell which of two changes between its samples has come first.
     @Test(
         arguments: [
