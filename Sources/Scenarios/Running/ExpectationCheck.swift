@@ -425,7 +425,7 @@ final class ExpectationCheck {
         let problem =
             "the condition in after became true before the scenario, and no sample shows the exact moment, which "
             + "decides the result; "
-        let untested = #"leave the time before the scenario untested, with at = "0s""#
+        let untested = #"replace after with at = "0s", which leaves the time before the scenario untested"#
         guard case .polls(let samples) = run.sources[condition].series.samples else {
             // The rules are only evaluated at the end of the healthy period.
             return run.scenario.needsRules(for: condition) ? (setupEnd - run.startedAt, problem + untested) : nil

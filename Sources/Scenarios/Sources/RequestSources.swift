@@ -141,7 +141,7 @@ final class ProgramRequestSource: SeriesSource {
         let text =
             "the period includes \(statistic == .errors ? "an error" : "a request") "
             + "\(ScenarioRun.time(run.startedAt - last)) before the scenario, which this condition can't count; use a "
-            + #"journal expectation, or leave that time untested, with at = "0s""#
+            + #"journal expectation, or replace after with at = "0s", which leaves that time untested"#
         // Most programs send requests while they start.
         return [
             Gap(.failureOfLowerLimit, text),

@@ -374,6 +374,15 @@ final class RuleEvaluator: AlertEvaluator {
                     + "datacenters too, pass a configuration that lists its targets"
             )
         }
+        for job in rules.options.scraping.otherJobs ?? []
+        where job.relabeling.isEmpty
+            && job.staticTargets.contains(where: { $0.address.hasSuffix(":8500") && $0.path == "/metrics" })
+        {
+            summary.assumptions.append(
+                "the job \(job.name) scrapes /metrics at Consul's port, where an agent has no metrics; give it "
+                    + "metrics_path: \(Scraping.agentPath)"
+            )
+        }
         if case let missing = rules.options.scraping.missingAlertSettings, !missing.isEmpty {
             summary.assumptions.append(
                 "the Prometheus configuration has no \(missing.joined(separator: " and no ")), so it pages nobody. The "

@@ -40,6 +40,12 @@ struct RuleSource {
                 "\(name):1:1: this is a Prometheus configuration; pass it with -prometheus, beside the rule files"
             )
         }
+        guard !sources.contains(where: { $0.content["route"] != nil }) else {
+            throw FakeConsulError(
+                "\(name):1:1: this is a configuration of Alertmanager; to test it, pass a scenario file whose programs "
+                    + "are Prometheus and Alertmanager"
+            )
+        }
         guard sources.isEmpty else { return sources }
 
         let reason = hasResources ? "no PrometheusRule or ConfigMap has rules" : "a rule file must start with groups:"

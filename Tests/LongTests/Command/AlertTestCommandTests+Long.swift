@@ -292,10 +292,19 @@ extension AlertTestCommandTests {
         expect(outcome.output + outcome.errors, contains: text)
     }
 
+    @Test func jobWithoutItsMetricsPath_getsAWarning() async throws {
+        let jobs = "{job_name: consul, static_configs: [{targets: ['s1:8500']}]}"
+        folder.write(Array("scrape_configs: [\(jobs)]".utf8), to: "p.yml")
+        let outcome = try await run("a.yml -prometheus p.yml -exporter -seed 1 -only election")
+        expect(outcome.output, contains: "metrics_path: /v1/agent/metrics")
+    }
+
     @Test func ruleThatFailsInAnOutage_andMisplacedConfiguration_nameTheirCure() async throws {
         folder.write(Array("scrape_configs: []".utf8), to: "p.yml")
         let rule = "{alert: Twice, expr: up == 0, labels: {instance: consul}}"
         expect(try await run("p.yml").errors, contains: "pass it with -prometheus")
+        folder.write(Array("route: {receiver: a}".utf8), to: "m.yml")
+        expect(try await run("m.yml").errors, contains: "this is a configuration of Alertmanager")
         expect(
             try await run("a.yml -only all-servers-dead -seed 1", rules: rule).errors,
             contains: "Prometheus can't evaluate the rule Twice"
