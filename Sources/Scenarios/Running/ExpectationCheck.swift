@@ -404,7 +404,8 @@ final class ExpectationCheck {
     /// not, or if nothing is known about that time.
     private var earlyStart: Duration? {
         guard onset.isAfterSetup, source is any EarlySource, expected?.condition.load == nil,
-            let condition = trigger.condition, run.sources[condition].inputs.contains(.programs)
+            let condition = trigger.condition,
+            !run.sources[condition].inputs.isDisjoint(with: [.programs, .healthChecks])
         else { return nil }
         return onset.start(before: run.startedAt).flatMap { $0 < .zero ? $0 : nil }
     }

@@ -103,6 +103,27 @@ extension ScenarioProgramTests {
         try await file_getsItsVerdict(text: text, status: status, message: message)
     }
 
+    @Test(arguments: ["instances of api = 1", "backends of shop = 1"], [true, false])
+    func programThatRegistersBeforeItIsReady_fails(condition: String, isEarly: Bool) async throws {
+        let register = #"curl -sXPUT localhost:8500/v1/agent/service/register -d '{"Name":"api"}'"#
+        let text = """
+            duration = "20s"
+            program "app" {
+              command = <<EOF
+            \(isEarly ? register + "; sleep 1.5; echo ready" : "echo ready; sleep 1.5; " + register); sleep 999
+            EOF
+            }
+            probe "ready" { of = "app"  output = "ready" }
+            load "shop" { watchers = 1  service = "api" }
+            expect { after = "\(condition)"  always = "passing of ready = 1" }
+            """
+        try await file_getsItsVerdict(
+            text: text,
+            status: isEarly ? 2 : 0,
+            message: isEarly ? "before the scenario" : "PASS"
+        )
+    }
+
     private static let afterTheSetup: [(command: String, blocks: String, status: Int32)] = [
         ("echo error", #"expect { after = "value of on = 1"  never = "lines of errors > 0" }"#, 2),
         ("sleep 1; echo error", #"expect { after = "value of on = 1"  that = "lines of errors >= 1" }"#, 3),
