@@ -105,6 +105,7 @@ final class ChannelTable {
 
 extension stat {
     var isSocket: Bool { st_mode & S_IFMT == S_IFSOCK }
+    var isRegular: Bool { st_mode & S_IFMT == S_IFREG }
 }
 
 extension Tracee {

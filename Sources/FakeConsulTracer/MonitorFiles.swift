@@ -46,15 +46,17 @@ struct MonitorFiles {
         else { return false }
 
         var status = stat()
-        return stat(file, &status) == 0 && status.st_mode & (S_IFMT | S_IXUSR) == S_IFREG
+        return stat(file, &status) == 0 && status.isRegular && status.st_mode & S_IXUSR == 0
             && time(nil) - status.st_mtim.tv_sec < maxAgeOfLeftover
     }
+
+    private var changedFiles: [String] { uses.filter(\.value.isChange).keys.sorted() }
 
     /// Returns a shared file that a monitor has changed, and that its last output reports as missing.
     func missingFile(in output: String) -> String? {
         let errors = output.split(separator: "\n").filter { $0.lowercased().contains("no such file") }
-        return uses.filter(\.value.isChange).keys.sorted().first { file in
-            file.split(separator: "/").last.map { name in errors.contains { $0.contains(name) } } == true
+        return changedFiles.first { file in
+            file.fileName.map { name in errors.contains { $0.contains(name) } } == true
         }
     }
 
@@ -63,7 +65,7 @@ struct MonitorFiles {
         guard !uses.values.contains(where: \.isState) else { return [] }
 
         var found: [LimitEncounter] = []
-        let changed = uses.filter(\.value.isChange).keys.sorted()
+        let changed = changedFiles
         if !changed.isEmpty {
             let names =
                 changed.prefix(Self.maxNamedFiles).joined(separator: ", ")
@@ -117,8 +119,7 @@ extension FileUse {
 
     /// Returns true for a path that ends with a name such as `pager.log`, `pager.log.1` or `logs`.
     fileprivate static func isLog(_ path: String) -> Bool {
-        let words = path.split(separator: "/").last?.lowercased().split { !$0.isLetter } ?? []
-        return ["log", "logs", "logfile"].contains(words.last)
+        ["log", "logs", "logfile"].contains(path.wordsOfFileName.last)
     }
 }
 #endif

@@ -150,17 +150,22 @@ final class TracedProgram: ProgramHandle {
 
         hasReportedExit = true
         let tail = output.finish()
-        if let lastConflict, status != 0, !isKilled,
-            ["file exists", "eexist", "alreadyexists"].contains(where: { tail.suffix(2_000).lowercased().contains($0) })
+        if status != 0, !isKilled {
+            blameSharedFiles(for: String(tail.suffix(2_000)))
+        }
+        launch.onExit(status, tail)
+    }
+
+    /// Notices a failure whose last output points to a file that others use too.
+    private func blameSharedFiles(for output: String) {
+        if let lastConflict,
+            ["file exists", "eexist", "alreadyexists"].contains(where: { output.lowercased().contains($0) })
         {
             tracer.record(.sharedFiles, lastConflict)
         }
-        if launch.isMonitor, launch.role == .program, status != 0, !isKilled,
-            let file = tracer.monitorFiles.missingFile(in: String(tail.suffix(2_000)))
-        {
+        if launch.isMonitor, launch.role == .program, let file = tracer.monitorFiles.missingFile(in: output) {
             tracer.record(.sharedFiles, "a parallel run may have removed \(file): keep it in $TMPDIR")
         }
-        launch.onExit(status, tail)
     }
 
     /// Does something that may wake a thread: now, or at the end of the freeze.

@@ -121,8 +121,7 @@ extension Tracee {
     /// Handles a call that fails if the name exists. That makes a lock, but `mkdir -p` does the same harmlessly.
     func create(_ file: SystemCall.FileArgument) throws -> SystemCall.Action {
         let path = try absolutePath(of: file)
-        let words = path.split(separator: "/").last?.lowercased().split { !$0.isLetter } ?? []
-        let isLock = words.contains { ["lock", "lockdir", "lockfile"].contains($0) }
+        let isLock = path.wordsOfFileName.contains { ["lock", "lockdir", "lockfile"].contains($0) }
         recordUse(isLock ? [.read, .write] : [], of: path)
         var status = stat()
         guard lstat(path, &status) == 0 else {
@@ -237,6 +236,13 @@ extension Tracee {
             ? tracer.recordGap(problem, voiding: ClientRule.ofExams + [.doesNotReacquireItsLock])
             : tracer.recordNote(problem)
     }
+}
+
+extension StringProtocol {
+    /// The last component of a path.
+    var fileName: SubSequence? { split(separator: "/").last }
+    /// Its runs of letters, in lower case.
+    var wordsOfFileName: [Substring] { fileName?.lowercased().split { !$0.isLetter } ?? [] }
 }
 
 extension SeededRandom {

@@ -48,8 +48,8 @@ extension Tracee {
         case "find":
             // A search that doesn't name the file removes old ones.
             let arguments = String(decoding: (try? Files.read("/proc/\(id)/cmdline")) ?? [], as: UTF8.self)
-            let file = path.split(separator: "/").last
-            return arguments.split(separator: "\0").contains { $0.split(separator: "/").last == file }
+            let file = path.fileName
+            return arguments.split(separator: "\0").contains { $0.fileName == file }
         case let name:
             return flags & AT_SYMLINK_NOFOLLOW == 0 && !Self.fileTools.contains(name)
         }
@@ -76,9 +76,11 @@ extension Tracee {
     }
 
     func recordOpening(of path: String, flags: Int32) {
+        guard program.launch.isMonitor else { return }
+
         let use = FileUse(opening: path, flags: flags)
         recordUse(use, of: path)
-        if program.launch.isMonitor, use == .addition, flags & O_ACCMODE == O_RDWR {
+        if use == .addition, flags & O_ACCMODE == O_RDWR {
             tracer.monitorFiles.hasReadableLog = true
         }
     }

@@ -33,7 +33,7 @@ extension Tracee {
         if transfer == .buffer, file.st_mode & S_IFMT == S_IFCHR, Self.randomDevices.contains(file.st_rdev) {
             return .result(try writeRandomBytes(count, to: buffer))
         }
-        if file.st_mode & S_IFMT == S_IFREG {
+        if file.isRegular {
             recordRead()
         }
         guard file.isSocket else { return .proceed }
@@ -134,7 +134,7 @@ extension Tracee {
         let destination = self[4]
         guard let file = file(descriptor) else { return .proceed }
         guard file.isSocket else {
-            return file.st_mode & S_IFMT == S_IFREG ? try change(.init(descriptor: 0)) : .proceed
+            return file.isRegular ? try change(.init(descriptor: 0)) : .proceed
         }
 
         var call = socketCall(on: file.st_ino, timeout: SO_SNDTIMEO)

@@ -212,8 +212,9 @@ extension RunningScenario {
 
         let reasons = receivers.compactMap(\.lackOfCalls)
         let isUnused = reasons.count == receivers.count
+        let encounters = programs?.encounters ?? []
         // The call that has not got through may have been the page.
-        var gaps = (programs?.encounters ?? []).filter { $0.limit == .outsideServer }.prefix(1).map {
+        var gaps = encounters.filter { $0.limit == .outsideServer }.prefix(1).map {
             let advice = ". If that is your pager, give a receiver that host. Receivers take no e-mail"
             return Gap(.tooLow, $0, advice: advice, effect: isUnused || areAll ? .inconclusive : .warning)
         }
@@ -238,7 +239,7 @@ extension RunningScenario {
             let effect: Gap.Effect = programs?.haveMonitored == true ? .warning : .inconclusive
             gaps.append(Gap(.passOfUpperLimit, reasons[0] + advice, effect: effect))
         }
-        let leftover = programs?.encounters.first { $0.limit == .leftoverFiles && $0.period?.overlaps(period) == true }
+        let leftover = encounters.first { $0.limit == .leftoverFiles && $0.period?.overlaps(period) == true }
         let causes = [isUnused ? reasons[0] : nil, leftover?.text].compactMap { $0 }
         if !causes.isEmpty {
             gaps.append(Gap(.failureOfLowerLimit, causes.joined(separator: "; "), effect: .explanation))
