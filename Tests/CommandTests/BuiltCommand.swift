@@ -30,3 +30,25 @@ enum BuiltCommand {
         try await TestProcess([path] + arguments, environment: environment, input: input, in: folder).wait()
     }
 }
+
+/// The result of a command that has a verdict, such as `scenario run`, `alerts test` or `exam`.
+enum CommandVerdict: String, Sendable {
+    case passed
+    /// The command could not run.
+    case error
+    case failed
+    case inconclusive
+}
+
+extension TestProcess.Outcome {
+    /// The verdict that the exit status stands for, or nil for another status, such as that of a crash.
+    var verdict: CommandVerdict? {
+        switch status {
+        case 0: CommandVerdict.passed
+        case 1: CommandVerdict.error
+        case 2: CommandVerdict.failed
+        case 3: CommandVerdict.inconclusive
+        default: nil
+        }
+    }
+}

@@ -5,8 +5,10 @@ import Foundation
 
 /// The conditions for skipping a test. They ask the system, because broken code would otherwise skip its own tests.
 public enum TestSystem {
-    /// True if a folder of the `PATH` has the program.
+    /// True if a folder of the `PATH` has the program. The name may also be an absolute path.
     public static func hasProgram(_ name: String) -> Bool {
+        guard !name.hasPrefix("/") else { return access(name, X_OK) == 0 }
+
         let folders = ProcessInfo.processInfo.environment["PATH", default: ""].split(separator: ":")
         return folders.contains { access("\($0)/\(name)", X_OK) == 0 }
     }
