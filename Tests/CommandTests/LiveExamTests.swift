@@ -22,7 +22,7 @@ struct LiveExamTests {
             ["exam", "-real-time"] + flags + ["--", "sh", "-c", script, BuiltCommand.path],
             environment: ["no_proxy": "*"]
         )
-        expectEqual(outcome.status, 2, outcome.errors)
+        expectEqual(outcome.verdict, .failed, outcome.errors)
         expect(outcome.output, contains: "FAIL: sends failing requests (no-faults)")
     }
 
@@ -30,7 +30,7 @@ struct LiveExamTests {
         let outcome = try await BuiltCommand.run([
             "exam", "-real-time", "-warm-up", "1h", "--", "sh", "-c", "echo no such port; exit 3",
         ])
-        expectEqual(outcome.status, 1)
+        expectEqual(outcome.verdict, .error)
         expect(outcome.output, contains: "The program's output:\n  no such port")
     }
 }

@@ -32,7 +32,7 @@ struct AlertTestCommandTests {
     @Test func table_saysWhichOutagePagesWhom() async throws {
         let rules = Self.down + ", {alert: Never, expr: up == 0, for: 4m}"
         let outcome = try await run("a.yml -only dead-server,election -seed 1 -report a.html", rules: rules)
-        expectEqual(outcome.status, 0, "\(outcome)")
+        expectEqual(outcome.verdict, .passed, "\(outcome)")
         expect(outcome.output, contains: #"dead-server  page     PASS  Down{instance="s3:8500"} after 1m18s"#)
         expect(outcome.output, contains: "election     silence  PASS  no page")
         expect(outcome.output, contains: "a control run without the outage")
@@ -62,7 +62,7 @@ struct AlertTestCommandTests {
     ])
     func mistake_isAnError_withTheCure(line: String, monitor: String, cure: String) async throws {
         let outcome = try await run(line, monitor: monitor)
-        expectEqual(outcome.status, 1, "\(outcome)")
+        expectEqual(outcome.verdict, .error, "\(outcome)")
         expect(outcome.errors, contains: cure)
     }
 
@@ -78,7 +78,7 @@ struct AlertTestCommandTests {
             (try await run("a.yml", rules: "{alert: A, expr: 'up =='}"), "a.yml:1:"),
             (try await run("a.yml", rules: "{alert: A, expr: 'abs(up, up)'}"), "promtool rejects it"),
         ] {
-            expectEqual(outcome.status, 1, "\(outcome)")
+            expectEqual(outcome.verdict, .error, "\(outcome)")
             expect(outcome.errors, contains: cure)
         }
     }

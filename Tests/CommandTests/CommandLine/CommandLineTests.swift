@@ -136,7 +136,7 @@ struct CommandLineTests {
 
     @Test func run_withSeveralReleases_printsTheResultOfEach() async throws {
         let outcome = try await script(#""$0" kv put 'red ' x"#, "-sim-consul-version=1.22,1.16")
-        expectEqual(outcome.status, 2, "\(outcome)")
+        expectEqual(outcome.verdict, .failed, "\(outcome)")
 
         for message in ["PASS: 1 request\n1.22.0 ", "FAIL: the command exited with status 1"] {
             expect(outcome.errors.contains(message), "\(outcome)")
@@ -153,7 +153,7 @@ struct CommandLineTests {
 
         let lateStep = #"step { at = "1h"  register = "web" }"#
         let early = try await runScenario(lateStep, "fake-consul members")
-        expectEqual(early.status, 3, "\(early)")
+        expectEqual(early.verdict, .inconclusive, "\(early)")
         expect(early.errors, contains: "not run, because the command exited", "\(early)")
 
         // The command exits as soon as the step has run.
@@ -161,17 +161,17 @@ struct CommandLineTests {
         expectEqual(mkfifo(pipe, 0o600), 0)
         let steps = #"step { at = "0s"  run = "echo > \#(pipe)" }"#
         let passed = try await runScenario(steps, "fake-consul members; cat \(pipe); fake-consul kv put a b")
-        expectEqual(passed.status, 0, "\(passed)")
+        expectEqual(passed.verdict, .passed, "\(passed)")
 
         let idle = try await runScenario(
             steps + "\n" + #"load "dns" { resolvers = 1  service = "consul" }"#,
             "true"
         )
-        expectEqual(idle.status, 3, "\(idle)")
+        expectEqual(idle.verdict, .inconclusive, "\(idle)")
         expect(idle.errors, contains: "it sent no request")
 
         let failed = try await runScenario(steps, "exit 7")
-        expectEqual(failed.status, 2, "\(failed)")
+        expectEqual(failed.verdict, .failed, "\(failed)")
         expect(failed.errors, contains: "-seed 1 -- sh -c 'exit 7'", "\(failed)")
     }
 
@@ -251,11 +251,11 @@ struct CommandLineTests {
         let story = #""$0" sim crash leader && "$0" sim advance 30s && "$0" sim heal && kill -9 $PPID"#
         _ = try await script(story, "-sim-servers=3", "-sim-record=\(file)")
         let replay = try await run(["replay", file])
-        expectEqual(replay.status, 3, "\(replay)")
+        expectEqual(replay.verdict, .inconclusive, "\(replay)")
         expect(replay.output, contains: "INCONCLUSIVE: the recording has no end", "\(replay)")
 
         let part = try await run(["replay", "-until-trace", "process", "-until=1h", file])
-        expectEqual(part.status, 0, "\(part)")
+        expectEqual(part.verdict, .passed, "\(part)")
         try await expect(run(["replay", BuiltCommand.path]).errors, contains: "not a fake-consul recording")
     }
 

@@ -95,7 +95,7 @@ struct CommandReleaseTests {
             #"consul_version = "1.22" config { disable_kv_key_validation = true } step { put = "a" }"#
         folder.write(Array(story.utf8), to: "new.hcl")
         let outcome = try await run("scenario", "run", "new.hcl", release: "1.16")
-        expectEqual(outcome.status, 0, "\(outcome)")
+        expectEqual(outcome.verdict, .passed, "\(outcome)")
     }
 
     @Test(arguments: [

@@ -32,7 +32,7 @@ struct CommandTimelineTests {
         let failed = try await run("run -sim-servers 1 -sim-clients 2 -sim-seed 1 -sim-record r", script)
         let replay = try await run("replay r")
         expectEqual(failed.status, 7, "\(failed)")
-        expectEqual(replay.status, 0, "\(replay)")
+        expectEqual(replay.verdict, .passed, "\(replay)")
         expect(!replay.output.contains("PASS"))
 
         for report in [failed.errors, replay.output] {
@@ -85,7 +85,7 @@ struct CommandTimelineTests {
         folder.write(Array("servers = 1".utf8), to: "s.hcl")
         let script = "fake-consul members | grep -q ^s3"
         let outcome = try await run("scenario run s.hcl -vary servers=1,3 -report r.xml,r.html", script)
-        expectEqual(outcome.status, 2, "\(outcome)")
+        expectEqual(outcome.verdict, .failed, "\(outcome)")
         try expect(read("r.xml"), contains: #"tests="2" failures="1""#)
         try expect(read("r.html"), contains: "s.hcl -vary servers=1 -seed 1 -- sh")
         try expect(read("r.html"), contains: "s.hcl servers=3")
@@ -95,7 +95,7 @@ struct CommandTimelineTests {
         folder.write(Array(#"servers = 1  convergence_timeout = "1s""#.utf8), to: "s.hcl")
         let service = "fake-consul kv put a 1; fake-consul sim advance 30s; exec sleep 600"
         let outcome = try await run("scenario run s.hcl", service)
-        expectEqual(outcome.status, 3, "\(outcome)")
+        expectEqual(outcome.verdict, .inconclusive, "\(outcome)")
         expect(outcome.errors, contains: "waits for the command to exit")
         expect(outcome.errors, contains: "Declare a service in a program block")
     }
@@ -134,7 +134,7 @@ struct CommandTimelineTests {
     @Test func seeds_runTheCommandUntilItFails() async throws {
         folder.write(Array("servers = 1".utf8), to: "s.hcl")
         let outcome = try await run("scenario run s.hcl -seeds 3", "fake-consul kv put a 1; mkdir once")
-        expectEqual(outcome.status, 2, "\(outcome)")
+        expectEqual(outcome.verdict, .failed, "\(outcome)")
         expect(outcome.errors, contains: "scenario run s.hcl -seed 2 -- ")
     }
 }

@@ -44,15 +44,15 @@ struct CommandVerdictTests {
         )
     }
 
-    func expectRun(_ script: String, status: Int32, prints text: String) async throws {
+    func expectRun(_ script: String, verdict: CommandVerdict, prints text: String) async throws {
         let outcome = try await run(script)
-        expectEqual(outcome.status, status, "\(outcome)")
+        expectEqual(outcome.verdict, verdict, "\(outcome)")
         expect(outcome.output + outcome.errors, contains: text)
     }
 
     @Test func runWithSeveralReleases_keepsTheRecordingOfTheFirstFailure() async throws {
         let run = #""$0" run -sim-record r -sim-consul-version 1.16,1.22,2.0 -- "$0" kv put "a " x > /dev/null 2>&1"#
-        try await expectRun(run + #"; "$0" replay r"#, status: 0, prints: "500")
+        try await expectRun(run + #"; "$0" replay r"#, verdict: .passed, prints: "500")
     }
 
     @Test func everyCommandWithAVerdict_hasSubjects() {
@@ -71,6 +71,6 @@ struct CommandVerdictTests {
     )
     func lint_doesNotPass_whenPrometheusRejectsTheFile(rule: String, reason: String) async throws {
         folder.write(Array("groups: [{name: a, rules: [{alert: A, \(rule)}]}]".utf8), to: "a.yml")
-        try await expectRun(#""$0" alerts lint a.yml"#, status: 3, prints: reason)
+        try await expectRun(#""$0" alerts lint a.yml"#, verdict: .inconclusive, prints: reason)
     }
 }

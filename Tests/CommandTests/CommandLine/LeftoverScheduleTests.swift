@@ -25,7 +25,7 @@ struct LeftoverScheduleTests {
     ])
     func flagThatAsksForOtherRuns_isRejected(flag: String, command: String) async throws {
         let outcome = try await run(command)
-        expectEqual(outcome.status, 1)
+        expectEqual(outcome.verdict, .error)
         expect(outcome.errors, contains: "\(flag): cannot be combined with FAKE_CONSUL_SCHEDULE")
     }
 
@@ -35,7 +35,7 @@ struct LeftoverScheduleTests {
             ["scenario", "run", "leader-loss"],
             environment: ["FAKE_CONSUL_SCHEDULE": schedule]
         )
-        expectEqual(outcome.status, 1)
+        expectEqual(outcome.verdict, .error)
         expect(outcome.errors, contains: "run the exam with -save")
     }
 

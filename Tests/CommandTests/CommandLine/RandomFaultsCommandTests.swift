@@ -49,7 +49,7 @@ struct RandomFaultsCommandTests {
         expect(failed.errors, contains: "Reproduce it with: -sim-seed 7")
 
         let early = try await BuiltCommand.run(run + ["true"])
-        expectEqual(early.status, 3)
+        expectEqual(early.verdict, .inconclusive)
         expect(early.errors, contains: "it sent no request")
     }
 
@@ -63,7 +63,7 @@ struct RandomFaultsCommandTests {
             "-c",
             "fake-consul catalog nodes; fake-consul sim " + operation
         )
-        expectEqual(outcome.status, 1, "\(outcome)")
+        expectEqual(outcome.verdict, .error, "\(outcome)")
         expect(outcome.errors, contains: "only the scenario may do that: run such a test suite with `fake-consul run`")
     }
 
@@ -77,6 +77,6 @@ struct RandomFaultsCommandTests {
             """
         let script = #""$0" members && CONSUL_HTTP_ADDR=$PAGER_ADDR "$0" kv put a b; echo done"#
         let outcome = try await runScenario(text, "--", "sh", "-c", script, BuiltCommand.path)
-        expectEqual(outcome.status, 0, "\(outcome)")
+        expectEqual(outcome.verdict, .passed, "\(outcome)")
     }
 }

@@ -65,14 +65,14 @@ struct ScenarioProgramTests {
             expect { that = "lines of up = 7" }
             """
         let outcome = try await run(Self.daemon + text)
-        expectEqual(outcome.status, 0, "\(outcome)")
+        expectEqual(outcome.verdict, .passed, "\(outcome)")
     }
 
     @Test func folder_getsOneReport_withTheSameTimeInEachFormat() async throws {
         write(#"program "app" { command = "sleep 10; echo oops; exit 3" }"#, to: "a.hcl")
         write(#"step { put = "a" }"#, to: "b.hcl")
         let outcome = try await run([folder.path, "-report", "\(folder.path)/r.xml,\(folder.path)/r.json"])
-        expectEqual(outcome.status, 2)
+        expectEqual(outcome.verdict, .failed)
         expect(outcome.output, contains: "2 scenarios: 1 passed, 1 failed")
         for report in [outcome.output, read("r.xml")] {
             expect(report, contains: "failed at 3.0s: unexpected exit of app")

@@ -22,7 +22,7 @@ struct VirtualExamTests {
         _ flags: String,
         state: String? = nil,
         _ script: String
-    ) async throws -> (status: Int32, report: JSONValue) {
+    ) async throws -> (verdict: CommandVerdict?, report: JSONValue) {
         let arguments =
             ["exam", "-json"] + flags.split(separator: " ").map(String.init)
             + (state.map { ["-state", $0] } ?? [])
@@ -31,7 +31,7 @@ struct VirtualExamTests {
             environment: ["TMPDIR": folder.path, "no_proxy": "*"],
             in: URL(fileURLWithPath: folder.path)
         )
-        return (outcome.status, try require(JSONValue.reading(Array(outcome.output.utf8)), outcome.errors))
+        return (outcome.verdict, try require(JSONValue.reading(Array(outcome.output.utf8)), outcome.errors))
     }
 
     func reasons(in report: JSONValue) -> String {
@@ -51,10 +51,10 @@ struct VirtualExamTests {
 
         let command = ["scenario", "run", folder.path + "/" + file]
         let before = try await BuiltCommand.run(command, environment: ["no_proxy": "*"])
-        expectEqual(before.status, 2, before.output)
+        expectEqual(before.verdict, .failed, before.output)
         folder.write([], to: "fixed")
         let after = try await BuiltCommand.run(command, environment: ["no_proxy": "*"])
-        expectEqual(after.status, 0, after.output)
+        expectEqual(after.verdict, .passed, after.output)
     }
 
     @Test func noProcessSurvives_whenTheExamIsKilled() async throws {
@@ -81,7 +81,7 @@ struct VirtualExamTests {
     ])
     func invalidFlags_areRejected(flags: String, message: String) async throws {
         let outcome = try await BuiltCommand.run("exam \(flags) -- true".split(separator: " ").map(String.init))
-        expectEqual(outcome.status, 1)
+        expectEqual(outcome.verdict, .error)
         expect(outcome.errors, contains: message)
     }
 }

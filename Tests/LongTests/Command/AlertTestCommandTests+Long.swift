@@ -15,53 +15,63 @@ extension AlertTestCommandTests {
     @Test(
         arguments: [
             // An alert that fires is not yet a page.
-            ("-only dead-server -exporter", critical, 2, "but group_wait is 30s"),
-            ("-only dead-server -exporter -group-wait 0s -interval 5s -seed 1", critical, 0, "Node{node="),
-            ("-only election -exporter", "{alert: A, expr: consul_raft_peers < 3}", 0, "no page"),
+            ("-only dead-server -exporter", critical, .failed, "but group_wait is 30s"),
+            ("-only dead-server -exporter -group-wait 0s -interval 5s -seed 1", critical, .passed, "Node{node="),
+            ("-only election -exporter", "{alert: A, expr: consul_raft_peers < 3}", .passed, "no page"),
             (
-                "-only dead-server -seed 1 -severity critical", down + ", " + page, 2,
+                "-only dead-server -seed 1 -severity critical", down + ", " + page, .failed,
                 #"but with the severity "warning""#
             ),
             // Only some moments are unlucky.
-            ("-only election -group-wait 0s", "{alert: A, expr: up == 0}", 2, " of 4 runs"),
-            ("-only dead-server -deadline 81s", down, 2, " of 16 runs"),
+            ("-only election -group-wait 0s", "{alert: A, expr: up == 0}", .failed, " of 4 runs"),
+            ("-only dead-server -deadline 81s", down, .failed, " of 16 runs"),
             // Late, and missing
-            ("-only dead-server -seed 1", "{alert: A, expr: up == 0, for: 5m}", 2, "after 5m48s, and the limit is 2m"),
-            ("-only dead-server -seed 1 -deadline 6m", "{alert: A, expr: up == 0, for: 5m}", 0, "after 5m48s"),
-            ("-only dead-client -seed 1", down, 2, "no page within 10m"),
-            ("-only dead-server -seed 1", "{alert: A, expr: 'avg_over_time(up[15m]) < 0.1'}", 2, "add -deadline 15m"),
-            // The cause
-            ("-only dead-client -seed 1", "{alert: A, expr: up >= 1}", 2, "no page within"),
-            ("-only election -seed 1", "{alert: A, expr: up >= 1}", 2, "before it began"),
             (
-                "-only election -seed 1", down + ", {alert: Watchdog, expr: vector(1)}", 0,
+                "-only dead-server -seed 1", "{alert: A, expr: up == 0, for: 5m}", .failed,
+                "after 5m48s, and the limit is 2m"
+            ),
+            ("-only dead-server -seed 1 -deadline 6m", "{alert: A, expr: up == 0, for: 5m}", .passed, "after 5m48s"),
+            ("-only dead-client -seed 1", down, .failed, "no page within 10m"),
+            (
+                "-only dead-server -seed 1", "{alert: A, expr: 'avg_over_time(up[15m]) < 0.1'}", .failed,
+                "add -deadline 15m"
+            ),
+            // The cause
+            ("-only dead-client -seed 1", "{alert: A, expr: up >= 1}", .failed, "no page within"),
+            ("-only election -seed 1", "{alert: A, expr: up >= 1}", .failed, "before it began"),
+            (
+                "-only election -seed 1", down + ", {alert: Watchdog, expr: vector(1)}", .passed,
                 "no metric of Consul: Watchdog"
             ),
             // Gaps
-            ("-only election -seed 1", down + ", " + sixHours, 3, "add -skip Slow"),
-            ("-only election -seed 1 -skip Slow", down + ", " + sixHours, 0, "no page"),
-            ("-only dead-client -seed 1", critical, 3, "-exporter=true or =false"),
-            ("-only dead-client -seed 1 -exporter=false", critical, 2, "comes from consul_exporter"),
-            ("-only dead-server -seed 1", #"{alert: A, expr: 'up{job="consul-servers"} == 0'}"#, 3, "-prometheus"),
+            ("-only election -seed 1", down + ", " + sixHours, .inconclusive, "add -skip Slow"),
+            ("-only election -seed 1 -skip Slow", down + ", " + sixHours, .passed, "no page"),
+            ("-only dead-client -seed 1", critical, .inconclusive, "-exporter=true or =false"),
+            ("-only dead-client -seed 1 -exporter=false", critical, .failed, "comes from consul_exporter"),
+            (
+                "-only dead-server -seed 1", #"{alert: A, expr: 'up{job="consul-servers"} == 0'}"#, .inconclusive,
+                "-prometheus"
+            ),
             (
                 "-only election -seed 1 -disable-hostname",
-                "{alert: A, expr: consul_agent_tls_cert_expiry < 14 * 86400}", 0,
+                "{alert: A, expr: consul_agent_tls_cert_expiry < 14 * 86400}", .passed,
                 "assumed to have certificates"
             ),
             // The outages hit the user's own service.
             (
                 "-only deployment -seed 1 -exporter -instances billing=2 -interval 5s -group-wait 5s",
-                #"{alert: A, expr: 'consul_health_service_status{status="critical"} == 1'}"#, 2, "billing"
+                #"{alert: A, expr: 'consul_health_service_status{status="critical"} == 1'}"#, .failed, "billing"
             ),
             (
                 "-only critical-service -seed 1 -exporter -instances api=1,billing=2",
-                #"{alert: A, expr: 'consul_catalog_service_node_healthy{service_name="billing"} == 0'}"#, 0, "billing"
+                #"{alert: A, expr: 'consul_catalog_service_node_healthy{service_name="billing"} == 0'}"#, .passed,
+                "billing"
             ),
-        ] as [(String, String, Int32, String)]
+        ] as [(String, String, CommandVerdict, String)]
     )
-    func rules_getTheirVerdict(flags: String, rules: String, status: Int32, text: String) async throws {
+    func rules_getTheirVerdict(flags: String, rules: String, verdict: CommandVerdict, text: String) async throws {
         let outcome = try await run("a.yml " + flags, rules: rules)
-        expectEqual(outcome.status, status, "\(outcome)")
+        expectEqual(outcome.verdict, verdict, "\(outcome)")
         expect(outcome.output, contains: text)
     }
 
@@ -94,42 +104,47 @@ extension AlertTestCommandTests {
         .enabled(if: TestSystem.permitsTracing, "needs Linux on x86-64, with ptrace and seccomp"),
         .enabled(if: FileManager.default.isExecutableFile(atPath: "/usr/bin/curl"), "needs curl"),
         arguments: [
-            ("dead-client", script, 0, "a check is critical to slack after"),
-            ("lost-quorum", script, 2, "no page within 10m"),
-            ("dead-client", script.replacing(#""sh", "page.sh""#, with: #""./missing""#), 1, "a watch's script exited"),
+            ("dead-client", script, .passed, "a check is critical to slack after"),
+            ("lost-quorum", script, .failed, "no page within 10m"),
             (
-                "dead-client", script.replacing(#"host = "hooks.slack.com""#, with: ""), 3,
+                "dead-client", script.replacing(#""sh", "page.sh""#, with: #""./missing""#), .error,
+                "a watch's script exited"
+            ),
+            (
+                "dead-client", script.replacing(#"host = "hooks.slack.com""#, with: ""), .inconclusive,
                 "give a receiver that host"
             ),
-            ("election", script.replacing(#"host = "hooks.slack.com""#, with: ""), 3, "needs hooks.slack.com"),
-            ("dead-client", script.replacing(#""sh", "page.sh""#, with: #""cat", "missing""#), 2, "No such file"),
+            (
+                "election", script.replacing(#"host = "hooks.slack.com""#, with: ""), .inconclusive,
+                "needs hooks.slack.com"
+            ),
+            ("dead-client", script.replacing(#""sh", "page.sh""#, with: #""cat", "missing""#), .failed, "No such file"),
             // The pager's name resolves while the monitor's own agent is down.
-            ("rolling-restart", poller(heartbeat: "switch"), 2, "blind to pager"),
-            ("dead-client", poller(), 2, "also comes in a control run"),
-            ("lost-quorum,token-without-rights,deleted-token", poller(), 0, "blind to pager"),
+            ("rolling-restart", poller(heartbeat: "switch"), .failed, "blind to pager"),
+            ("dead-client", poller(), .failed, "also comes in a control run"),
+            ("lost-quorum,token-without-rights,deleted-token", poller(), .passed, "blind to pager"),
             (
                 "election",
                 #"receiver "pager" {} program "m" { command = "curl consul.example; sleep 99; curl pager; sleep 9999" }"#,
-                3,
-                "without any step"
+                .inconclusive, "without any step"
             ),
-            ("deleted-token", poller(heartbeat: "switch") + #"datacenters = "dc1=3,dc2=1""#, 0, "blind to pager"),
+            ("deleted-token", poller(heartbeat: "switch") + #"datacenters = "dc1=3,dc2=1""#, .passed, "blind to pager"),
             (
-                "dead-server", script.replacing(#""page.sh""#, with: #""-c", "curl -sd \"$(date) fine\" slack""#), 0,
-                "same call as before the scenario began"
+                "dead-server", script.replacing(#""page.sh""#, with: #""-c", "curl -sd \"$(date) fine\" slack""#),
+                .passed, "same call as before the scenario began"
             ),
-            ("deployment", poller(), 2, "before it began"),
-            ("deployment", poller(heartbeat: "switch"), 0, "no page"),
-            ("deleted-token", poller(token: "unknown", heartbeat: "switch"), 3, "denied before the outage"),
-            ("deleted-token", poller(token: "root", heartbeat: "switch") + acls, 3, "token is unknown"),
-        ] as [(String, String, Int32, String)]
+            ("deployment", poller(), .failed, "before it began"),
+            ("deployment", poller(heartbeat: "switch"), .passed, "no page"),
+            ("deleted-token", poller(token: "unknown", heartbeat: "switch"), .inconclusive, "denied before the outage"),
+            ("deleted-token", poller(token: "root", heartbeat: "switch") + acls, .inconclusive, "token is unknown"),
+        ] as [(String, String, CommandVerdict, String)]
     )
-    func monitor_getsItsVerdict(outages: String, monitor: String, status: Int32, text: String) async throws {
+    func monitor_getsItsVerdict(outages: String, monitor: String, verdict: CommandVerdict, text: String) async throws {
         let script =
             #"grep -q critical && curl -s -d '{"text":"a check is critical"}' https://hooks.slack.com/services/a"#
         folder.write(Array(script.utf8), to: "page.sh")
         let outcome = try await run("a.hcl -seed 1 -only " + outages, monitor: monitor)
-        expectEqual(outcome.status, status, "\(outcome)")
+        expectEqual(outcome.verdict, verdict, "\(outcome)")
         expect(outcome.output + outcome.errors, contains: text)
     }
 
@@ -139,61 +154,70 @@ extension AlertTestCommandTests {
         .enabled(if: TestSystem.permitsTracing, "needs Linux on x86-64, with ptrace and seccomp"),
         .enabled(if: ["curl", "perl"].allSatisfy(TestSystem.hasProgram), "needs curl and perl"),
         arguments: [
-            ("grep -q x seen || { echo x >> seen; $page; }", 3, "keep it in $TMPDIR"),
-            ("[ -f seen ] || { touch seen; $page; }", 3, "keep it in $TMPDIR"),
-            ("grep -q x $TMPDIR/seen || { echo x >> $TMPDIR/seen; $page; }", 0, "PASS"),
-            ("[ -e seen ] || { date > seen; $page; }", 3, "keep it in $TMPDIR"),
-            ("mkdir -p .cache; cat .cache/seen || { date > .cache/seen; $page; }", 3, "keep it in $TMPDIR"),
-            ("mkdir -p go-build/0; date > go-build/0/a; cat go-build/0/a; $page", 0, "PASS"),
-            ("echo x > body; cat body; $page", 3, "keep it in $TMPDIR"),
-            ("exec 9> lock; flock -n 9; $page", 3, "keep it in $TMPDIR"),
-            ("mkdir a.lock && { $page; rmdir a.lock; }", 3, "keep it in $TMPDIR"),
-            ("find seen -mmin -30 | grep -q . || { touch seen; $page; }", 3, "keep it in $TMPDIR"),
-            ("stat -c %Y seen || { touch seen; $page; }", 3, "keep it in $TMPDIR"),
-            ("ls seen || { touch seen; $page; }", 3, "keep it in $TMPDIR"),
-            ("[ -e seen ] || { echo x >> seen; $page; }", 3, "keep it in $TMPDIR"),
-            (#"perl -e 'open F, "+>>seen"; seek F, 0, 0; exit 1 if <F>; print F 1' && $page"#, 3, "keep it in $TMPDIR"),
-            ("grep -q x a.log || { echo x >> a.log; $page; }", 3, "keep it in $TMPDIR"),
-            ("mkdir -p var; [ -d var ]; [ -e log ]; date >> log; touch alive; cat page.sh; $page", 0, sharingWarning),
-            ("mkdir -p logs; [ -e logs/a ]; date >> logs/a; $page", 0, sharingWarning),
-            ("date > $TMPDIR/new; mv $TMPDIR/new status; $page", 0, sharingWarning),
-            ("[ -d seen ] || mkdir seen; $page", 0, sharingWarning),
-            ("ln -sf a seen; $page", 0, sharingWarning),
-            ("mkdir -p caches; [ -f caches/seen ] || { touch caches/seen; $page; }", 3, "keep it in $TMPDIR"),
+            ("grep -q x seen || { echo x >> seen; $page; }", .inconclusive, "keep it in $TMPDIR"),
+            ("[ -f seen ] || { touch seen; $page; }", .inconclusive, "keep it in $TMPDIR"),
+            ("grep -q x $TMPDIR/seen || { echo x >> $TMPDIR/seen; $page; }", .passed, "PASS"),
+            ("[ -e seen ] || { date > seen; $page; }", .inconclusive, "keep it in $TMPDIR"),
+            ("mkdir -p .cache; cat .cache/seen || { date > .cache/seen; $page; }", .inconclusive, "keep it in $TMPDIR"),
+            ("mkdir -p go-build/0; date > go-build/0/a; cat go-build/0/a; $page", .passed, "PASS"),
+            ("echo x > body; cat body; $page", .inconclusive, "keep it in $TMPDIR"),
+            ("exec 9> lock; flock -n 9; $page", .inconclusive, "keep it in $TMPDIR"),
+            ("mkdir a.lock && { $page; rmdir a.lock; }", .inconclusive, "keep it in $TMPDIR"),
+            ("find seen -mmin -30 | grep -q . || { touch seen; $page; }", .inconclusive, "keep it in $TMPDIR"),
+            ("stat -c %Y seen || { touch seen; $page; }", .inconclusive, "keep it in $TMPDIR"),
+            ("ls seen || { touch seen; $page; }", .inconclusive, "keep it in $TMPDIR"),
+            ("[ -e seen ] || { echo x >> seen; $page; }", .inconclusive, "keep it in $TMPDIR"),
             (
-                #"perl -e 'open F, "+>>a.txt"; seek F, 0, 0; exit 1 if <F>; print F 1' && $page"#, 3,
+                #"perl -e 'open F, "+>>seen"; seek F, 0, 0; exit 1 if <F>; print F 1' && $page"#, .inconclusive,
                 "keep it in $TMPDIR"
             ),
-            (#"perl -e 'open F, "+>>a.txt"; print F 1'; $page"#, 0, sharingWarning),
-            ("[ -e a.csv ] || echo time >> a.csv; date >> a.csv; $page", 0, sharingWarning),
-            ("touch a.log; stat -c %s a.log; $page", 0, sharingWarning),
-            ("mkdir -p old; date > old/a; find old -type f -mtime +7 -delete; $page", 0, sharingWarning),
-            ("mkdir -p old; date > old/a; find old -type f -mtime +7 | xargs -r rm; $page", 0, sharingWarning),
-            ("find . -name seen -mmin -30 | grep -q . || { touch seen; $page; }", 3, "keep it in $TMPDIR"),
-            ("date >> trace; stat -c %s trace; $page", 0, sharingWarning),
+            ("grep -q x a.log || { echo x >> a.log; $page; }", .inconclusive, "keep it in $TMPDIR"),
+            (
+                "mkdir -p var; [ -d var ]; [ -e log ]; date >> log; touch alive; cat page.sh; $page", .passed,
+                sharingWarning
+            ),
+            ("mkdir -p logs; [ -e logs/a ]; date >> logs/a; $page", .passed, sharingWarning),
+            ("date > $TMPDIR/new; mv $TMPDIR/new status; $page", .passed, sharingWarning),
+            ("[ -d seen ] || mkdir seen; $page", .passed, sharingWarning),
+            ("ln -sf a seen; $page", .passed, sharingWarning),
+            (
+                "mkdir -p caches; [ -f caches/seen ] || { touch caches/seen; $page; }", .inconclusive,
+                "keep it in $TMPDIR"
+            ),
+            (
+                #"perl -e 'open F, "+>>a.txt"; seek F, 0, 0; exit 1 if <F>; print F 1' && $page"#, .inconclusive,
+                "keep it in $TMPDIR"
+            ),
+            (#"perl -e 'open F, "+>>a.txt"; print F 1'; $page"#, .passed, sharingWarning),
+            ("[ -e a.csv ] || echo time >> a.csv; date >> a.csv; $page", .passed, sharingWarning),
+            ("touch a.log; stat -c %s a.log; $page", .passed, sharingWarning),
+            ("mkdir -p old; date > old/a; find old -type f -mtime +7 -delete; $page", .passed, sharingWarning),
+            ("mkdir -p old; date > old/a; find old -type f -mtime +7 | xargs -r rm; $page", .passed, sharingWarning),
+            ("find . -name seen -mmin -30 | grep -q . || { touch seen; $page; }", .inconclusive, "keep it in $TMPDIR"),
+            ("date >> trace; stat -c %s trace; $page", .passed, sharingWarning),
             (
                 "m=$TMPDIR/m; [ -e $m ] && exit; t=$(date +%s); date > $m; sleep 5; date >> $m; "
                     + "[ $(stat -c %W $m) = $t -o $(stat -c %W page.sh) = 0 ] && $page",
-                0, "PASS"
+                .passed, "PASS"
             ),
-            ("date > new; chmod 644 new; mv new status; $page", 0, sharingWarning),
+            ("date > new; chmod 644 new; mv new status; $page", .passed, sharingWarning),
             (
                 "m=$TMPDIR/m; touch $m; [ $(($(date +%s) - $(stat -c %Z $m))) = 0 ] && "
                     + "perl -e 'exit abs(time - (stat $ARGV[0])[10]) > 0' $m && $page",
-                0, "PASS"
+                .passed, "PASS"
             ),
-        ] as [(String, Int32, String)],
+        ] as [(String, CommandVerdict, String)],
         [
             #"program "m" { command = "while sleep 10; do curl -s localhost:8500/v1/health/state/any | sh page.sh; done" }"#,
             "",
         ]
     )
-    func monitor_mustNotRememberAnotherRun(script: (String, Int32, String), program: String) async throws {
+    func monitor_mustNotRememberAnotherRun(script: (String, CommandVerdict, String), program: String) async throws {
         let start = "page='curl -sd down https://hooks.slack.com/a'; grep -q critical || exit 0; "
         folder.write(Array((start + script.0).utf8), to: "page.sh")
         let monitor = program.isEmpty ? Self.script : #"receiver "slack" { host = "hooks.slack.com" } "# + program
         let outcome = try await run("a.hcl -seed 1 -only dead-client,critical-service", monitor: monitor)
-        expectEqual(outcome.status, script.1, "\(outcome)")
+        expectEqual(outcome.verdict, script.1, "\(outcome)")
         expect(outcome.output, contains: script.2)
         expectEqual(outcome.output.contains(Self.sharingWarning), script.2 == Self.sharingWarning, "\(outcome)")
     }
@@ -214,11 +238,14 @@ extension AlertTestCommandTests {
     }
 
     /// The program removes its own file, as a parallel run would.
-    @Test(.enabled(if: TestSystem.permitsTracing), arguments: [("rm new; mv new status", 3), ("cat other", 2)])
-    func crash_isInconclusive_ifASharedFileIsMissing(command: String, status: Int) async throws {
+    @Test(
+        .enabled(if: TestSystem.permitsTracing),
+        arguments: [("rm new; mv new status", .inconclusive), ("cat other", .failed)] as [(String, CommandVerdict)]
+    )
+    func crash_isInconclusive_ifASharedFileIsMissing(command: String, verdict: CommandVerdict) async throws {
         let monitor = #"receiver "slack" {} program "m" { command = "sleep 30; date > new; \#(command)" }"#
         let outcome = try await run("a.hcl -seed 1 -only dead-client", monitor: monitor)
-        expectEqual(Int(outcome.status), status, "\(outcome)")
+        expectEqual(outcome.verdict, verdict, "\(outcome)")
     }
 
     @Test(.enabled(if: TestSystem.permitsTracing))
@@ -226,7 +253,7 @@ extension AlertTestCommandTests {
         folder.write(Array("cat > checks".utf8), to: "page.sh")
         let monitor = Self.script + #" program "m" { command = "while sleep 10; do cat checks; done" }"#
         let outcome = try await run("a.hcl -seed 1 -only dead-client", monitor: monitor)
-        expectEqual(outcome.status, 3, "\(outcome)")
+        expectEqual(outcome.verdict, .inconclusive, "\(outcome)")
         expect(outcome.output, contains: "run `consul watch` in the program's command")
     }
 
@@ -235,7 +262,7 @@ extension AlertTestCommandTests {
     func wget_reachesAReceiver() async throws {
         folder.write(Array("grep -q critical && wget -qO- --post-data a https://hooks.slack.com/a".utf8), to: "page.sh")
         let outcome = try await run("a.hcl -seed 1 -only dead-client", monitor: Self.script)
-        expectEqual(outcome.status, 0, "\(outcome)")
+        expectEqual(outcome.verdict, .passed, "\(outcome)")
     }
 
     /// The run can't see that this monitor remembers its pages, because its marker is a folder.
@@ -248,7 +275,7 @@ extension AlertTestCommandTests {
             """
         folder.write(Array(script.utf8), to: "page.sh")
         let outcome = try await run("a.hcl -seed 1 -only dead-client", monitor: Self.script)
-        expectEqual(outcome.status, 3, "\(outcome)")
+        expectEqual(outcome.verdict, .inconclusive, "\(outcome)")
         expect(outcome.output, contains: "a second run with the same seed")
     }
 
@@ -258,27 +285,27 @@ extension AlertTestCommandTests {
 
     @Test(
         arguments: [
-            (relabeling("target_label: severity, replacement: info"), "warning", 2, #"with the severity "info""#),
-            (relabeling("target_label: severity, replacement: critical"), "critical", 0, "PASS"),
-            (relabeling("action: drop"), "warning", 2, "fired, but alert_relabel_configs drops it"),
+            (relabeling("target_label: severity, replacement: info"), "warning", .failed, #"with the severity "info""#),
+            (relabeling("target_label: severity, replacement: critical"), "critical", .passed, "PASS"),
+            (relabeling("action: drop"), "warning", .failed, "fired, but alert_relabel_configs drops it"),
             (
-                "alerting: {alertmanagers: [{alert_relabel_configs: [{action: drop}]}]}", "warning", 3,
+                "alerting: {alertmanagers: [{alert_relabel_configs: [{action: drop}]}]}", "warning", .inconclusive,
                 "is not simulated"
             ),
             (
                 relabeling("source_labels: [env], regex: prod, action: keep")
                     + ", global: {external_labels: {env: '${ENV}'}}",
-                "warning", 3, "write its value"
+                "warning", .inconclusive, "write its value"
             ),
-            ("rule_files: [a.yml]", "warning", 0, "has no alerting.alertmanagers"),
-            ("alerting: {alertmanagers: [{}]}", "warning", 0, "has no rule_files"),
-            ("global: {scrape_timeout: 2m}", "warning", 1, "scrape_timeout: must not exceed"),
-        ] as [(String, String, Int32, String)]
+            ("rule_files: [a.yml]", "warning", .passed, "has no alerting.alertmanagers"),
+            ("alerting: {alertmanagers: [{}]}", "warning", .passed, "has no rule_files"),
+            ("global: {scrape_timeout: 2m}", "warning", .error, "scrape_timeout: must not exceed"),
+        ] as [(String, String, CommandVerdict, String)]
     )
     func prometheusSettings_decideWhoIsPaged(
         settings: String,
         severity: String,
-        status: Int32,
+        verdict: CommandVerdict,
         text: String
     ) async throws {
         let job =
@@ -288,7 +315,7 @@ extension AlertTestCommandTests {
         let outcome = try await run(
             "a.yml -prometheus p.yml -seed 1 -only dead-server -deadline 5m -severity " + severity
         )
-        expectEqual(outcome.status, status, "\(outcome)")
+        expectEqual(outcome.verdict, verdict, "\(outcome)")
         expect(outcome.output + outcome.errors, contains: text)
     }
 
@@ -309,19 +336,5 @@ extension AlertTestCommandTests {
             try await run("a.yml -only all-servers-dead -seed 1", rules: rule).errors,
             contains: "Prometheus can't evaluate the rule Twice"
         )
-    }
-
-    @Test(arguments: [("60s", 3), ("5m", 2)] as [(String, Int32)])
-    func silence_doesNotPass_whileAPageIsHeldBack(duration: String, status: Int32) async throws {
-        let text = """
-            prometheus { rules = ["a.yml"]  group_wait = "2m" }
-            duration = "\(duration)"
-            step { crash = "s3" }
-            expect { never = "pages > 0" }
-            """
-        folder.write(Array("groups: [{name: a, rules: [{alert: A, expr: up == 0}]}]".utf8), to: "a.yml")
-        folder.write(Array(text.utf8), to: "a.hcl")
-        let outcome = try await BuiltCommand.run(["scenario", "run", folder.path + "/a.hcl", "-seed", "1"])
-        expectEqual(outcome.status, status, "\(outcome)")
     }
 }

@@ -23,24 +23,35 @@ extension CommandVerdictTests {
     @Test(arguments: table)
     func command_passesOnlyTheCorrectSubject(subjects: Subjects) async throws {
         folder.write(try divergingRecording(), to: "diverging")
-        try await expectRun(subjects.correct, status: 0, prints: subjects.command == "replay" ? "Replayed " : "PASS: ")
-        try await expectRun(subjects.buggy, status: 2, prints: "FAIL: ")
-        try await expectRun("ALLOW=; " + subjects.idle, status: 3, prints: "INCONCLUSIVE: ")
-        try await expectRun("ALLOW=-allow-inconclusive; " + subjects.idle, status: 0, prints: "INCONCLUSIVE: ")
+        try await expectRun(
+            subjects.correct,
+            verdict: .passed,
+            prints: subjects.command == "replay" ? "Replayed " : "PASS: "
+        )
+        try await expectRun(subjects.buggy, verdict: .failed, prints: "FAIL: ")
+        try await expectRun("ALLOW=; " + subjects.idle, verdict: .inconclusive, prints: "INCONCLUSIVE: ")
+        try await expectRun("ALLOW=-allow-inconclusive; " + subjects.idle, verdict: .passed, prints: "INCONCLUSIVE: ")
     }
 
     @Test(
         arguments: [
-            ("crash s1; sim undo f1", 0, "Undone: f1 crash s1"),
-            ("fail acl-not-found; sim undo f1", 3, "INCONCLUSIVE: f1"),
-            ("fail acl-not-found; sim undo -allow-inconclusive f1", 0, "INCONCLUSIVE: f1"),
-            ("fail acl-not-found; sim heal", 0, "Warning: f1"),
-            ("fail connection-refused; sim undo f1", 0, "Warning: f1"),
-            (#"fail acl-not-found; sim fail rate-limit; "$0" kv get a; sim undo f2"#, 3, "the earlier rule"),
-        ] as [(String, Int32, String)]
+            ("crash s1; sim undo f1", .passed, "Undone: f1 crash s1"),
+            ("fail acl-not-found; sim undo f1", .inconclusive, "INCONCLUSIVE: f1"),
+            ("fail acl-not-found; sim undo -allow-inconclusive f1", .passed, "INCONCLUSIVE: f1"),
+            ("fail acl-not-found; sim heal", .passed, "Warning: f1"),
+            ("fail connection-refused; sim undo f1", .passed, "Warning: f1"),
+            (
+                #"fail acl-not-found; sim fail rate-limit; "$0" kv get a; sim undo f2"#, .inconclusive,
+                "the earlier rule"
+            ),
+        ] as [(String, CommandVerdict, String)]
     )
-    func undo_isInconclusive_onlyIfTheFaultTouchedNothing(script: String, status: Int32, text: String) async throws {
-        try await expectRun(#"sim() { "$0" sim "$@"; }; sim "# + script, status: status, prints: text)
+    func undo_isInconclusive_onlyIfTheFaultTouchedNothing(
+        script: String,
+        verdict: CommandVerdict,
+        text: String
+    ) async throws {
+        try await expectRun(#"sim() { "$0" sim "$@"; }; sim "# + script, verdict: verdict, prints: text)
     }
 
     @Test(arguments: [
@@ -50,7 +61,7 @@ extension CommandVerdictTests {
         (#""$0" run -sim-consul-version 1.16,1.22 -hcl 'simulation{consul_version="1.16"}' "$0" members"#, "instead"),
     ])
     func missingData_isInconclusive(script: String, reason: String) async throws {
-        try await expectRun(script, status: 3, prints: reason)
+        try await expectRun(script, verdict: .inconclusive, prints: reason)
     }
 
     /// `validate` is one of Consul's commands, so it has Consul's messages and statuses.
@@ -63,7 +74,7 @@ extension CommandVerdictTests {
     func validate_rejectsWhatConsulRejects(setting: String, error: String) async throws {
         folder.write(Array(#"data_dir = "data" bind_addr = "127.0.0.1""#.utf8), to: "good.hcl")
         folder.write(Array(setting.utf8), to: "bad.hcl")
-        try await expectRun(#""$0" validate good.hcl"#, status: 0, prints: "Configuration is valid!")
-        try await expectRun(#""$0" validate -quiet good.hcl bad.hcl"#, status: 1, prints: error)
+        try await expectRun(#""$0" validate good.hcl"#, verdict: .passed, prints: "Configuration is valid!")
+        try await expectRun(#""$0" validate -quiet good.hcl bad.hcl"#, verdict: .error, prints: error)
     }
 }

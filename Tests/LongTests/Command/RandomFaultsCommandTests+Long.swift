@@ -17,7 +17,7 @@ extension RandomFaultsCommandTests {
             expect { always = "holders of jobs <= 1" }
             """
         let search = try await runScenario(text, "-seeds=2..20")
-        expectEqual(search.status, 2, search.errors)
+        expectEqual(search.verdict, .failed, search.errors)
         expect(search.errors, contains: "Random faults before the failure")
 
         let shrunk = try Scenario(parsing: search.output)
@@ -25,7 +25,7 @@ extension RandomFaultsCommandTests {
         expect(!search.output.contains("random_faults"))
 
         let again = try await runScenario(search.output)
-        expectEqual(again.status, 2)
+        expectEqual(again.verdict, .failed)
         expect(again.output, contains: "(seed \(try require(shrunk.seed)), ")
         expect(again.output, contains: "always holders of jobs <= 1")
     }
@@ -37,6 +37,6 @@ extension RandomFaultsCommandTests {
         try expectGreaterThan(Scenario(parsing: printed.output).steps.count, 15, printed.errors)
 
         let outcome = try await runScenario(printed.output)
-        expectEqual(outcome.status, 0, outcome.errors)
+        expectEqual(outcome.verdict, .passed, outcome.errors)
     }
 }

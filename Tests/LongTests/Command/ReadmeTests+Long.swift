@@ -26,7 +26,7 @@ extension ReadmeTests {
         let directory = URL(fileURLWithPath: folder.path)
 
         let failed = try await BuiltCommand.run(arguments, environment: ["BUG": bug], in: directory)
-        expectEqual(failed.status, 2, "\(failed)")
+        expectEqual(failed.verdict, .failed, "\(failed)")
         var printed: ArraySlice<String> = failed.output.components(separatedBy: "\n").map(withoutNumbers)[...]
         for line in session.dropFirst() where line != "..." {
             let position = try require(printed.firstIndex(of: withoutNumbers(line)), "\(line)\n\(failed)")
@@ -34,7 +34,7 @@ extension ReadmeTests {
         }
 
         let passed = try await BuiltCommand.run(arguments, in: directory)
-        expectEqual(passed.status, 0, "\(passed)")
+        expectEqual(passed.verdict, .passed, "\(passed)")
         expect(passed.output, hasPrefix: "PASS outage.hcl")
         withExtendedLifetime(folder) {}
     }

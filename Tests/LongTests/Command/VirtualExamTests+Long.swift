@@ -17,8 +17,8 @@ extension VirtualExamTests {
         """
 
     @Test func exam_reportsEachBug_withItsOutputAndACommandThatRepeatsIt() async throws {
-        let (status, report) = try await exam("-only frozen,search -seeds 12", Self.serviceWithTwoBugs)
-        expectEqual(status, 2)
+        let (verdict, report) = try await exam("-only frozen,search -seeds 12", Self.serviceWithTwoBugs)
+        expectEqual(verdict, .failed)
         expectEqual(report.list("findings").map { $0.text("rule") }, ["no timeout", "registers once"])
 
         let finding = try require(report.list("findings").last)
@@ -59,18 +59,21 @@ extension VirtualExamTests {
             get() { curl -sm5 "localhost:8500/v1/kv/$1?token=$CONSUL_HTTP_TOKEN"; }
             get \(key); while :; do get a; sleep 30; done
             """
-        let (status, report) = try await exam(flags, script)
-        expectEqual(status, 0, reasons(in: report))
+        let (verdict, report) = try await exam(flags, script)
+        expectEqual(verdict, .passed, reasons(in: report))
         expectEqual(report.compact.contains("lacks 'key:read'"), key == "b")
     }
 
-    @Test(arguments: [
-        ("echo leader=true", 2), ("[ $REPLICA = replica-1 ] && echo leader=true || echo leader=false", 0),
-    ])
-    func exam_allowsOneLeader(state: String, status: Int) async throws {
+    @Test(
+        arguments: [
+            ("echo leader=true", .failed),
+            ("[ $REPLICA = replica-1 ] && echo leader=true || echo leader=false", .passed),
+        ] as [(String, CommandVerdict)]
+    )
+    func exam_allowsOneLeader(state: String, verdict: CommandVerdict) async throws {
         let result = try await exam("-only no-faults -replicas 2 -claim leader=true", state: state, Self.poller)
-        expectEqual(Int(result.status), status, reasons(in: result.report))
-        expectEqual(result.report.list("findings").map { $0.text("rule") }, status == 0 ? [] : ["two leaders"])
+        expectEqual(result.verdict, verdict, reasons(in: result.report))
+        expectEqual(result.report.list("findings").map { $0.text("rule") }, verdict == .passed ? [] : ["two leaders"])
     }
 
     @Test func restartedReplica_thatClaimsTheLeadership_isCounted() async throws {
@@ -89,8 +92,11 @@ extension VirtualExamTests {
         expect(outcome.output, contains: "each say that it leads")
     }
 
-    @Test(arguments: [("", 0), (#","Check":{"TTL":"10m"}"#, 2)])
-    func restartedReplica_needNotRegisterAgain_ifItsServiceIsHealthy(check: String, status: Int) async throws {
+    @Test(arguments: [("", .passed), (#","Check":{"TTL":"10m"}"#, .failed)] as [(String, CommandVerdict)])
+    func restartedReplica_needNotRegisterAgain_ifItsServiceIsHealthy(
+        check: String,
+        verdict: CommandVerdict
+    ) async throws {
         let script = """
             while :; do
                 [ $(curl -sm5 -o /dev/null -w '%{http_code}' localhost:8500/v1/agent/service/web) = 404 ] &&
@@ -106,7 +112,7 @@ extension VirtualExamTests {
             ["exam", "--", "sh", "-c", script],
             environment: ["FAKE_CONSUL_SCHEDULE": schedule, "no_proxy": "*"]
         )
-        expectEqual(Int(outcome.status), status, outcome.output)
+        expectEqual(outcome.verdict, verdict, outcome.output)
     }
 
     @Test(arguments: [("{socket}", "$socket", ["leaks connections"]), ("3", "3", [])])
@@ -118,8 +124,8 @@ extension VirtualExamTests {
                 sleep 2
             done'
             """
-        let (status, report) = try await exam("-only no-faults", script)
-        expectEqual(status, 0, reasons(in: report))
+        let (verdict, report) = try await exam("-only no-faults", script)
+        expectEqual(verdict, .passed, reasons(in: report))
         expectEqual(report.list("findings").map { $0.text("rule") }, rules)
     }
 
@@ -147,8 +153,8 @@ extension VirtualExamTests {
     }
 
     @Test func emptyState_isNone() async throws {
-        let (status, report) = try await exam("-only no-faults -state=", Self.poller)
-        expectEqual(status, 0, reasons(in: report))
+        let (verdict, report) = try await exam("-only no-faults -state=", Self.poller)
+        expectEqual(verdict, .passed, reasons(in: report))
     }
 
     /// The search starts a second replica only for a program that writes.
@@ -168,14 +174,17 @@ extension VirtualExamTests {
         let acl =
             #"{"acl":{"enabled":true,"default_policy":"deny","tokens":{"initial_management":"secret","dns":"secret"}}}"#
         folder.write(Array(acl.utf8), to: "acl.json")
-        let (status, report) = try await exam("-only no-faults -config-file acl.json", script)
-        expectEqual(status, 0, reasons(in: report))
+        let (verdict, report) = try await exam("-only no-faults -config-file acl.json", script)
+        expectEqual(verdict, .passed, reasons(in: report))
     }
 
     @Test(arguments: ["unknown-service", "search"])
     func outsideServer_turnsAFailureIntoAnInconclusiveResult(testCase: String) async throws {
-        let (status, report) = try await exam("-only \(testCase)", "curl -s 192.0.2.1:5432; " + Self.serviceWithTwoBugs)
-        expectEqual(status, 3)
+        let (verdict, report) = try await exam(
+            "-only \(testCase)",
+            "curl -s 192.0.2.1:5432; " + Self.serviceWithTwoBugs
+        )
+        expectEqual(verdict, .inconclusive)
         expect(reasons(in: report), contains: "192.0.2.1:5432, which is outside the simulation")
     }
 
@@ -186,46 +195,46 @@ extension VirtualExamTests {
                 #""Check""#,
                 with: #""Checks":[{"CheckID":"g","GRPC":"127.0.0.1:8500/web","Interval":"5s"}],"Check""#
             )
-        let (status, report) = try await exam(
+        let (verdict, report) = try await exam(
             "-only unknown-service",
             script.replacing(#"{"TTL""#, with: #"{"CheckID":"service:web","TTL""#)
         )
-        expectEqual(status, 2, reasons(in: report))
+        expectEqual(verdict, .failed, reasons(in: report))
         expect(report.compact, contains: "127.0.0.1:5432 has refused a connection")
         expect(!report.list("notes").contains { $0.compact.contains("192.0.2.1") })
     }
 
     @Test(arguments: ["-state", "-traffic"])
     func urlThatNeverResponds_endsTheExam(flag: String) async throws {
-        let (status, report) = try await exam(flag + " http://localhost:$PORT/", Self.poller)
-        expectEqual(status, 1)
+        let (verdict, report) = try await exam(flag + " http://localhost:$PORT/", Self.poller)
+        expectEqual(verdict, .error)
         expect(report.text("reason"), contains: "connection refused")
     }
 
-    @Test(arguments: [("-state", 3), ("-traffic", 1)])
-    func urlWithAWrongPath_isNamed(flag: String, expected: Int) async throws {
+    @Test(arguments: [("-state", .inconclusive), ("-traffic", .error)] as [(String, CommandVerdict)])
+    func urlWithAWrongPath_isNamed(flag: String, expected: CommandVerdict) async throws {
         let script = "while :; do curl -sm5 localhost:8500/v1/kv/color; sleep 60; done"
-        let (status, report) = try await exam("-only rpc-limit \(flag) http://localhost:8500/typo", script)
-        expectEqual(Int(status), expected)
+        let (verdict, report) = try await exam("-only rpc-limit \(flag) http://localhost:8500/typo", script)
+        expectEqual(verdict, expected)
         expect(report.text("reason"), contains: "/typo: 404 Not Found")
     }
 
     @Test func failure_isInconclusive_unlessItRepeats() async throws {
         let script =
             "while :; do curl -fsm5 localhost:8500/v1/catalog/nodes || { mkdir once && sleep 9999; }; sleep 20; done"
-        let (status, report) = try await exam("-only rpc-limit", script)
-        expectEqual(status, 3)
+        let (verdict, report) = try await exam("-only rpc-limit", script)
+        expectEqual(verdict, .inconclusive)
         expect(reasons(in: report), contains: "did not repeat")
     }
 
-    @Test(arguments: [("state", 3), ("$TMPDIR/state", 0)])
-    func stateFile_mustNotBeShared(file: String, status: Int) async throws {
+    @Test(arguments: [("state", .inconclusive), ("$TMPDIR/state", .passed)] as [(String, CommandVerdict)])
+    func stateFile_mustNotBeShared(file: String, verdict: CommandVerdict) async throws {
         let result = try await exam(
             "-only no-faults -replicas 2 -claim number-1",
             state: "cat \(file)",
             "echo number-${REPLICA#replica-} > \(file); " + Self.poller
         )
-        expectEqual(Int(result.status), status, reasons(in: result.report))
+        expectEqual(result.verdict, verdict, reasons(in: result.report))
     }
 
     @Test func temporaryFolders_areRemoved_withoutTheTargetsOfTheirLinks() async throws {
@@ -248,6 +257,6 @@ extension VirtualExamTests {
         folder.write([], to: "fixed")
         let command = ["scenario", "run", folder.path + "/saved/misses-updates.hcl"]
         let outcome = try await BuiltCommand.run(command, environment: ["no_proxy": "*"])
-        expectEqual(outcome.status, 0, "\(outcome)")
+        expectEqual(outcome.verdict, .passed, "\(outcome)")
     }
 }

@@ -7,7 +7,7 @@ import Testing
 @testable import FakeConsul
 @testable import Scenarios
 
-/// The limits that need no process. `ScenarioProgramTests` meets the others.
+/// The limits that need no process. `fixtures/scenarios` and `ScenarioProgramTests` have the others.
 struct LimitTests {
     private static let program = #"program "app" { command = "true" } "#
 

@@ -6,7 +6,7 @@ import Testing
 @testable import FakeConsul
 @testable import Scenarios
 
-/// The parts of programs and probes that need no process. `ScenarioProgramTests` runs them.
+/// The parts of programs and probes that need no process. The cases in `fixtures/scenarios` run them.
 struct ProgramFileTests {
     private static let file = """
         program "worker" { command = "./worker"  replicas = 2  env = { A = "b", N = 1 } }

@@ -102,7 +102,7 @@ struct ScenarioVerdictTests {
     @Test func everyMeasureAndAssertion_hasARow() throws {
         let scenarios = try Self.rows.map { try Self.scenario("\($0.correct)\nexpect { \($0.expectation) }") }
         let measures = try scenarios.compactMap { try ResolvedScenario($0).expectations[0]?.condition.measure }
-        // The others are in `ScenarioProgramTests`, `ReceiverTests` and `AlertConditionTests`.
+        // The others are in `fixtures/scenarios` and `ReceiverTests`.
         expectEqual(Set(measures + [.passing, .lines, .calls, .alerts, .pages]), Set(Condition.Measure.allCases))
 
         let assertions = scenarios.map { $0.expectations[0].assertion.kindName }
