@@ -20,6 +20,7 @@ import tempfile
 
 import tracing
 
+ERROR = 1
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 EXAMPLES = ROOT / "Examples/alerts"
 BINARY = sys.argv[1]
@@ -183,7 +184,7 @@ def check_rejection_beside_real_prometheus(block, message):
         result = subprocess.run(
             [BINARY, "scenario", "run", file, "-seed=1"], text=True, capture_output=True
         )
-    if result.returncode != 1 or message not in result.stderr:
+    if result.returncode != ERROR or message not in result.stderr:
         problems.append(f"{block} was not rejected beside Prometheus: {result}")
 
 

@@ -18,9 +18,10 @@ from simulated_cluster import PROCESS_TIMEOUT, Cluster, free_ports, get, wait_fo
 
 root = pathlib.Path(__file__).resolve().parents[2]
 binary = sys.argv[1]
+PASSED, FAILED, INCONCLUSIVE = 0, 2, 3
 
 
-def run(*arguments, statuses=(0,)):
+def run(*arguments, status=PASSED):
     result = subprocess.run(
         [binary, "alerts", *map(str, arguments)], text=True, capture_output=True
     )
@@ -28,20 +29,20 @@ def run(*arguments, statuses=(0,)):
         f"$ fake-consul alerts {' '.join(map(str, arguments))}\n{result.stdout}{result.stderr}",
         flush=True,
     )
-    assert result.returncode in statuses, f"exit status {result.returncode}"
+    assert result.returncode == status, f"exit status {result.returncode}"
     return result.stdout
 
 
 def test_published_rules():
     rules = root / "fixtures/alerts"
-    assert len(run("lint", rules / "deployment-guide.yml", statuses=(2,)).splitlines()) == 4
+    assert len(run("lint", rules / "deployment-guide.yml", status=FAILED).splitlines()) == 4
     scraped = ["-exporter", "-disable-hostname"]
     for name in ["awesome-prometheus-alerts", "consul-mixin", "consul-documentation"]:
         run("lint", rules / f"{name}.yml", *scraped)
 
     # No published file pages for every outage.
     for name in ["awesome-prometheus-alerts", "consul-mixin", "consul-documentation"]:
-        run("test", rules / f"{name}.yml", *scraped, "-seed=1", statuses=(2,))
+        run("test", rules / f"{name}.yml", *scraped, "-seed=1", status=FAILED)
 
     documented = root / "docs/alerts/consul-alerts.yml"
     run("lint", documented, "-prometheus", root / "docs/alerts/prometheus.yml", "-disable-hostname")
@@ -66,8 +67,8 @@ def test_own_files(folder):
     command = ["test", folder / "a.yml", folder / "b.yml", "-prometheus", folder / "site.yml"]
     command += ["-from", folder / "site.json", "-only=dead-client", "-deadline=3m", "-seed=1"]
     assert "127.9.0.2:8500 = client agent app" in run(*command)
-    run(*command, "-target", "127.9.0.2:8500=db", statuses=(2,))
-    run(*command, "-config-file", folder / "no-telemetry.hcl", statuses=(3,))
+    run(*command, "-target", "127.9.0.2:8500=db", status=FAILED)
+    run(*command, "-config-file", folder / "no-telemetry.hcl", status=INCONCLUSIVE)
     run(*command, "-config-file", folder / "no-telemetry.hcl", "-allow-inconclusive")
 
 

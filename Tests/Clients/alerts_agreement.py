@@ -23,6 +23,7 @@ import urllib.request
 
 from simulated_cluster import Cluster, free_ports, get, wait_for
 
+ERROR = 1
 binary, prometheus, *selected = sys.argv[1:]
 fixtures = pathlib.Path(__file__).resolve().parents[2] / "fixtures/alerts/prometheus"
 rules = fixtures / "rules.yml"
@@ -128,7 +129,7 @@ def predict(name, folder):
     times = {}
     for seed in range(1, 11):
         result = subprocess.run([*command, f"-seed={seed}"], text=True, capture_output=True)
-        assert result.returncode != 1, result.stderr
+        assert result.returncode != ERROR, result.stderr
         first = {}
         for at, text in json.loads(result.stdout)["notifications"]:
             if text.startswith("firing: ") and 0 < at < OUTAGE:

@@ -17,6 +17,7 @@ import tempfile
 
 import tracing
 
+PASSED, FAILED, INCONCLUSIVE = 0, 2, 3
 HOSTILE = "</script><script>document.title = 'taken over'</script><img src=x onerror=alert(1)>"
 FAILING = (
     """
@@ -96,9 +97,9 @@ def check_exams(browser, folder):
     exam, program = ("exam", "-only"), ("--", "sh", "-c", POLLER)
     # Only the diagram of a failed test case is open.
     for test_case, status, start, labels in (
-        ("no-faults", 0, "PASS: 1 test case", []),
-        ("frozen", 2, "FAIL: 1 bug; 1 test case", ["pause", "replica-1", "slowest: ", "s3"]),
-        ("session-gone", 3, "INCONCLUSIVE: no test case applies", []),
+        ("no-faults", PASSED, "PASS: 1 test case", []),
+        ("frozen", FAILED, "FAIL: 1 bug; 1 test case", ["pause", "replica-1", "slowest: ", "s3"]),
+        ("session-gone", INCONCLUSIVE, "INCONCLUSIVE: no test case applies", []),
     ):
         _, texts = open_report(browser, folder, test_case, status, exam, program)
         check("the exam's verdict is first", texts["verdict"].startswith(start), texts["verdict"])
@@ -113,7 +114,7 @@ def check_programs(browser, folder):
         file.write('program "app" { command = "echo up; sleep 10; echo oops; exit 1" }\n')
         file.write('probe "alive" { of = "app"  output = "up" }\n')
 
-    _, texts = open_report(browser, folder, path, 2, ("scenario", "run", "leader-loss"))
+    _, texts = open_report(browser, folder, path, FAILED, ("scenario", "run", "leader-loss"))
     check("the report lists both", "leader-loss" in texts["scenarios"], texts["scenarios"])
     for text in ("Probes", "alive", "app-1 passes", "Programs", "down"):
         check("the diagram shows '%s'" % text, text in texts["diagram"], texts["diagram"])
@@ -127,7 +128,7 @@ def check_programs(browser, folder):
 def check_command(browser, folder):
     """A comparison has a page for each value, with the output of its command."""
     command = ("-vary", "servers=3,5", "--", "sh", "-c", "echo oops$?; exit 1")
-    _, texts = open_report(browser, folder, "leader-loss", 2, program=command)
+    _, texts = open_report(browser, folder, "leader-loss", FAILED, program=command)
     check("the report lists the values", "servers=5" in texts["scenarios"], texts["scenarios"])
     check("the report has the output", "oops0" in texts["output"], texts["output"])
 
@@ -138,7 +139,9 @@ def check_alerts(browser, folder):
     with open(path, "w") as file:
         file.write("groups: [{name: a, rules: [{alert: Down, expr: up == 0, for: 30s}]}]")
 
-    _, texts = open_report(browser, folder, path, 0, ("alerts", "test"), ("-only=dead-server",))
+    _, texts = open_report(
+        browser, folder, path, PASSED, ("alerts", "test"), ("-only=dead-server",)
+    )
     for text in ("up == 0", "threshold: 0", 'crash = "follower"', "firing from", "page at"):
         check("the chart shows '%s'" % text, text in texts["figures"], texts["figures"])
 
@@ -151,13 +154,13 @@ if not chromium:
     sys.exit()
 
 with tempfile.TemporaryDirectory() as directory:
-    title, texts = open_report(chromium, directory, "leader-loss", 0)
+    title, texts = open_report(chromium, directory, "leader-loss", PASSED)
     check("the title has the result", title == "leader-loss: passed", title)
     check("the verdict is first", texts["verdict"].startswith("✓ PASS"), texts["verdict"])
     for text in ("crash leader", "no leader for", "candidate", "all faults healed", "orders"):
         check("the diagram shows '%s'" % text, text in texts["diagram"], texts["diagram"])
 
-    _, texts = open_report(chromium, directory, "careless-deployment", 0)
+    _, texts = open_report(chromium, directory, "careless-deployment", PASSED)
     for text in ("Service instances", "web-1", "down", "Calls"):
         check("the diagram shows '%s'" % text, text in texts["diagram"], texts["diagram"])
 
@@ -165,7 +168,7 @@ with tempfile.TemporaryDirectory() as directory:
     with open(path, "w") as file:
         file.write(FAILING)
 
-    title, texts = open_report(chromium, directory, path, 2)
+    title, texts = open_report(chromium, directory, path, FAILED)
     check("the title is ours", title.endswith("broken.hcl: failed"), title)
 
     verdict = texts["verdict"]

@@ -16,6 +16,7 @@ import tempfile
 
 import tracing
 
+PASSED = 0
 EXAMPLES = pathlib.Path(__file__).resolve().parents[2] / "Examples/chaos"
 WARNING = "(limit: real process IDs)"
 NOBODY, MOUNT = 65534, 165
@@ -35,7 +36,7 @@ def run(folder, name, **options):
         check=False,
         **options,
     )
-    assert result.returncode == 0, result.stdout + result.stderr
+    assert result.returncode == PASSED, result.stdout + result.stderr
     return samples.read_text(), result.stdout
 
 

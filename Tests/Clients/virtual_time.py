@@ -38,6 +38,7 @@ SOURCES = pathlib.Path(__file__).resolve().with_suffix("")
 LANGUAGES = os.environ.get("LANGUAGES", "node,java,go,python,swift").split(",")
 LOAD_RUNS = int(os.environ.get("LOAD_RUNS", 200))
 BUSY_LOOPS = 8
+PASSED, ERROR, FAILED, INCONCLUSIVE = range(4)
 GO_VERSION = "1.26.3"
 
 SETUP = ["-setup", f"{shlex.quote(BINARY)} kv put app/limit 10"]
@@ -154,7 +155,8 @@ def examine(language, program, flags, rule=None, **variables):
             stderr=subprocess.STDOUT,
             text=True,
         )
-        expect(exam.returncode == (2 if rule else 0), f"status {exam.returncode}\n{exam.stdout}")
+        status = FAILED if rule else PASSED
+        expect(exam.returncode == status, f"status {exam.returncode}\n{exam.stdout}")
 
         report = json.loads(file.read_text())
         found = {finding["rule"]: finding["severity"] for finding in report["findings"]}
@@ -340,10 +342,10 @@ if not tracing.is_permitted():
     sys.exit()
 
 failures = []
-check_start(tracing.PTRACE, errno.EPERM, 3, "The exam runs in real time")
-check_start(tracing.PROCESS_VM_READV, errno.EPERM, 3, "The exam runs in real time")
-check_start(tracing.SECCOMP, errno.ENOSYS, 3, "The exam runs in real time")
-check_start(tracing.SECCOMP, errno.EINVAL, 1, "Virtual time has failed its self-test")
+check_start(tracing.PTRACE, errno.EPERM, INCONCLUSIVE, "The exam runs in real time")
+check_start(tracing.PROCESS_VM_READV, errno.EPERM, INCONCLUSIVE, "The exam runs in real time")
+check_start(tracing.SECCOMP, errno.ENOSYS, INCONCLUSIVE, "The exam runs in real time")
+check_start(tracing.SECCOMP, errno.EINVAL, ERROR, "Virtual time has failed its self-test")
 
 with tempfile.TemporaryDirectory() as work:
     commands = {}
