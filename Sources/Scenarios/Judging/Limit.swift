@@ -409,18 +409,14 @@ extension Limit {
         ),
     ]
 
-    static let all =
-        [
-            linksInRealTime, namesInRealTime, dateInRealTime, pagesInRealTime, clocksAndDisks, sharedMachines,
-            servicesInConfig,
-        ]
-        + [agentSecurity, forwarding]
-        + [
-            refusedCall, outsideServer, outsideCall, processesInRealTime, newAddress, slowStartsInRealTime, otherUser,
-            startWithoutPort, computing,
-            computingInService, flood,
-        ]
-        + [skippedCheck, unknownTarget, watchHandlers, uncountedRequests, overload, capacity, busyProgram]
-        + [metrics, controlRuns, latePages, longTTLs, healthyPeriod, realProcessIDs, sharedFiles, filesOfMonitors]
-        + [leftoverFiles, settings] + harmless
+    private static let others: [Limit] = [
+        linksInRealTime, namesInRealTime, dateInRealTime, pagesInRealTime, clocksAndDisks, sharedMachines,
+        servicesInConfig, agentSecurity, forwarding, refusedCall, outsideServer, outsideCall, processesInRealTime,
+        newAddress, slowStartsInRealTime, otherUser, startWithoutPort, computing, computingInService, flood,
+        skippedCheck, unknownTarget, watchHandlers, uncountedRequests, overload, capacity, busyProgram, metrics,
+        controlRuns, latePages, longTTLs, healthyPeriod, realProcessIDs, sharedFiles, filesOfMonitors, leftoverFiles,
+        settings,
+    ]
+
+    static let all: [Limit] = others + harmless
 }
