@@ -478,11 +478,11 @@ final class ExamRun: ReplicaObserver {
             replicas.wait(change.isUnusual ? usage.round + .seconds(12) : .seconds(2), then: next)
         }
         let awaitState: ReplicaSet.Step = { [self] next in
-            replicas.wait(rules.maxRecoveryTime, orUntil: { !self.isStatePending }, then: next)
+            replicas.wait(RuleChecker.maxRecoveryTime, orUntil: { !self.isStatePending }, then: next)
         }
         // A fault can make that impossible for a while.
         let undo: ReplicaSet.Step = { [self] next in
-            replicas.wait(rules.maxRecoveryTime, orUntil: { self.data.set(change, isOn: false) }) { [self] in
+            replicas.wait(RuleChecker.maxRecoveryTime, orUntil: { self.data.set(change, isOn: false) }) { [self] in
                 runRecord.changes.append((now, change, false))
                 next()
             }
@@ -527,7 +527,7 @@ final class ExamRun: ReplicaObserver {
             return !isStatePending && !claims.contains(where: \.isPending)
                 && !replicas.rivals.contains(where: \.isActive)
         }
-        replicas.wait(rules.maxRecoveryTime, orUntil: hasRecovered) { [self] in
+        replicas.wait(RuleChecker.maxRecoveryTime, orUntil: hasRecovered) { [self] in
             if let replica = crashingReplica, replica.quickExits > 1, let exit = replica.lastExit {
                 report(
                     .exits,

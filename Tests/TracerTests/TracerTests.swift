@@ -13,7 +13,7 @@ import Testing
 @Suite(.enabled(if: TestSystem.permitsTracing, "needs Linux on x86-64, with ptrace and seccomp"))
 struct TracerTests {
     let folder = TemporaryDirectory()
-    let probe = ScenarioRun.quoted(Bundle.main.bundlePath + "/TracerProbe")
+    let probe = ShellCommand.quoted(Bundle.main.bundlePath + "/TracerProbe")
 
     #if os(Linux) && arch(x86_64)
     @Test(arguments: SystemCall.all.map(\.name))

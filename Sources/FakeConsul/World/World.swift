@@ -36,7 +36,7 @@ package final class World {
     private(set) lazy var variations = VariationReconciler(self)
     private(set) lazy var watches = AgentWatches(self)
     /// The history of the cluster, for diagrams.
-    let history: History
+    let history: ClusterHistory
     /// Nil unless a report may need the timeline.
     var timeline: TimelineRecorder?
     /// The time at which the world was ready for its first client.
@@ -81,9 +81,9 @@ package final class World {
     ///
     /// - Parameters:
     ///   - now: the virtual time when this returns.
-    ///   - keepsHistory: false to leave the history empty until `History.enable` is called.
+    ///   - keepsHistory: false to leave the history empty until `ClusterHistory.enable` is called.
     init(_ plan: WorldPlan, now: Instant, keepsHistory: Bool = true) {
-        history = History(isEnabled: keepsHistory)
+        history = ClusterHistory(isEnabled: keepsHistory)
         let warmUp = plan.warmUp
         cluster = Cluster(
             seed: plan.seed,

@@ -31,7 +31,7 @@ struct ScenarioWriter {
     }
 
     func text(of draft: ScenarioDraft) -> String {
-        let flags = destination.flags.map(ScenarioRun.quoted).joined(separator: " ")
+        let flags = destination.flags.map(ShellCommand.quoted).joined(separator: " ")
         let summary = "A regression test for the bug '\(bug.rule.name)', from the exam's test case \(bug.testCases[0])."
         var fields: Members = [("summary", .string(summary + (flags.isEmpty ? "" : " Run it with " + flags)))]
         if let directory = destination.relativePath(to: ".") {

@@ -2,68 +2,6 @@
 
 import FakeConsul
 
-/// The result of an expectation.
-struct Judgement: Sendable {
-    var verdict: Verdict
-    /// True if later samples can still change the verdict.
-    var isUndecided = false
-    /// The time of the violation; nil unless the verdict is a failure.
-    var failedAt: Duration?
-    /// The time of a violation that doesn't count, because a gap can have caused it.
-    var withdrawnAt: Duration?
-    /// The number that has decided it, if any.
-    var number: Double?
-    /// For `within`, the longest time for which the condition was false.
-    var longest = Duration.zero
-    /// True if the condition was still false after that time.
-    var isLowerBound = false
-    /// Orders the passing runs of a search: the higher, the closer the expectation came to failing.
-    var severity = 0.0
-    var warnings: [String] = []
-    /// The reason of the gap that has withdrawn the result, or that explains the failure.
-    var remark: String?
-    /// The kinds of result that the verdict is. Only the gaps for one of them concern it.
-    var results: Gap.Results
-    /// True if a limit of the simulation has withdrawn the result.
-    var hasMetLimit = false
-
-    init(_ verdict: Verdict, at time: Duration? = nil) {
-        self.verdict = verdict
-        failedAt = verdict.isFailure ? time : nil
-        results =
-            switch verdict {
-            case .passed: [.pass, .passOfUpperLimit]
-            case .failed: .failure
-            case .inconclusive: []
-            }
-    }
-
-    static let undecided = {
-        var judgement = Judgement(.inconclusive("the run ended before it was decided"))
-        judgement.isUndecided = true
-        return judgement
-    }()
-
-    /// Takes the gaps into account that concern its result.
-    mutating func apply(_ gaps: [Gap]) {
-        let gaps = gaps.filter { !$0.results.isDisjoint(with: results) }
-        if let gap = gaps.first(where: { $0.effect == .inconclusive }) {
-            verdict = .inconclusive((verdict.isFailure ? verdict.reason + ", but " : "") + gap.reason)
-            withdrawnAt = failedAt.take()
-            results = []
-            hasMetLimit = gap.isOfLimit
-            remark = gap.reason
-            return
-        }
-
-        if let gap = gaps.first(where: { $0.effect == .explanation }), verdict.isFailure {
-            verdict = .failed("\(verdict.reason); \(gap.reason)")
-            remark = gap.reason
-        }
-        warnings += gaps.filter { $0.effect == .warning }.map(\.reason)
-    }
-}
-
 /// Decides an expectation from a series and a window. It knows nothing about the run, or about what a series measures.
 struct Judge {
     /// The result before the series' evidence and gaps are taken into account.
@@ -71,37 +9,51 @@ struct Judge {
         case met(Sample)
         case violated(Sample, at: Duration, isLate: Bool = false)
         case inconclusive(String)
-        case undecided
+        /// A scenario that lasts beyond this time would decide it.
+        case undecided(String, until: Duration)
     }
-
-    static let metAfterStep = "it was only met after its step had ended; make the step longer"
-    static let metAfterHealing =
-        "it was only met after the final healing; to expect a recovery, end the fault with for or heal"
 
     private let expectation: Expectation
     private let series: Series
     private let window: Window
+    private let ending: History.Ending
     /// The values of the series. Those of events are the statistic of the window so far.
     private var samples: [Sample] = []
     /// Nil unless the series has events.
     private var statistics: RequestStats?
     private var longest = Duration.zero
 
-    static func judge(_ expectation: Expectation, _ series: Series, in window: Window) -> Judgement {
-        var judge = Judge(expectation: expectation, series: series, window: window)
-        let finding = judge.find()
-        return judge.conclude(finding)
+    /// Returns the result of each expectation of a scenario.
+    static func judge(_ resolved: ResolvedScenario, by history: History) -> [Judgement] {
+        resolved.expectations.indices.map { index in
+            let judgement = judge(index, of: resolved, by: history)
+            let isCertain = history.ending != .abort || judgement.failedAt.map { $0 < history.end } == true
+            return isCertain ? judgement : Judgement(.inconclusive("the run ended before it was decided"))
+        }
     }
 
-    /// Returns true if later samples can still change the verdict.
-    static func isUndecided(_ expectation: Expectation, _ series: Series, in window: Window) -> Bool {
-        // Most limits on requests only wait for the responses, and there can be millions of those.
-        switch series.statistic {
-        case .outage?, nil: break
-        case _ where expectation.mode == .end && !series.isDelayed: return series.completeUntil < window.end
-        default: break
+    private static func judge(_ index: Int, of resolved: ResolvedScenario, by history: History) -> Judgement {
+        let period = resolved.period(of: index)
+        switch (history.observations[index], resolved.expectations[index], Window(period, in: history)) {
+        case (.outcome(let outcome)?, _, _):
+            return outcome.judgement
+        case (.series(let series)?, let expected?, let window?):
+            return judge(expected.expectation, series, in: window, endedBy: history.ending)
+        case (_, let expected, _):
+            let timeLimit = expected?.expectation.timeLimit ?? .zero
+            return Judgement(.inconclusive(history.absence(of: period, in: resolved.scenario, timeLimit: timeLimit)))
         }
-        return judge(expectation, series, in: window).isUndecided
+    }
+
+    static func judge(
+        _ expectation: Expectation,
+        _ series: Series,
+        in window: Window,
+        endedBy ending: History.Ending = .duration
+    ) -> Judgement {
+        var judge = Judge(expectation: expectation, series: series, window: window, ending: ending)
+        let finding = judge.find()
+        return judge.conclude(finding)
     }
 
     // MARK: The samples
@@ -115,7 +67,6 @@ struct Judge {
     }
 
     private var inWindow: ArraySlice<Sample> { current.prefix { $0.at < window.end } }
-    private var isComplete: Bool { series.completeUntil >= window.end }
 
     private func time(of sample: Sample) -> Duration {
         max(sample.at, window.start)
@@ -123,13 +74,6 @@ struct Judge {
 
     private func violates(_ sample: Sample) -> Bool {
         sample.isKnown && !expectation.accepts(sample)
-    }
-
-    /// Returns the reason why it doesn't count that the condition has become true at a time; nil if it counts.
-    private func objection(toRecoveryAt time: Duration) -> String? {
-        guard time >= window.end else { return nil }
-        guard !window.isStep else { return Self.metAfterStep }
-        return window.healedAt.flatMap { time >= $0 ? Self.metAfterHealing : nil }
     }
 
     // MARK: The modes
@@ -150,68 +94,29 @@ struct Judge {
     }
 
     private mutating func findInSamples() -> Finding {
+        guard let last = inWindow.last else { return .inconclusive(series.absence) }
+
         switch expectation.mode {
-        case .always, .never: findThroughout()
-        case .end: findAtEnd()
-        case .within(let limit): findRecoveries(within: limit)
+        case .always, .never:
+            return inWindow.first(where: violates).map { .violated($0, at: time(of: $0)) } ?? .met(last)
+        case .end:
+            return expectation.accepts(last) ? .met(last) : .violated(last, at: window.end)
+        case .within(let limit):
+            return findSlowRecovery(over: limit) ?? .met(last)
         }
     }
 
-    private func findThroughout() -> Finding {
-        if let violation = inWindow.first(where: violates) ?? unsafeSample {
-            return .violated(violation, at: time(of: violation))
-        }
-        guard isComplete else { return .undecided }
-        return inWindow.last.map(Finding.met) ?? .inconclusive(series.absence)
-    }
-
-    /// The first sample after the window that is a bug at any time.
-    private var unsafeSample: Sample? {
-        guard let limit = series.safetyLimit, !window.isStep, expectation.hasUpperLimit else { return nil }
-        return current.first {
-            $0.at >= window.end && $0.at < window.safetyEnd && ($0.number ?? 0) > limit && violates($0)
-        }
-    }
-
-    private func findAtEnd() -> Finding {
-        guard isComplete else { return .undecided }
-
-        // The last poll before the scenario's end can be older than its last step.
-        let later = current.drop { $0.at < window.end }
-        let usesNextPoll = series.isPolled && !window.isStep
-        guard !usesNextPoll || !later.isEmpty || series.hasEnded else { return .undecided }
-        guard let last = (usesNextPoll ? later.first : nil) ?? inWindow.last else {
-            return .inconclusive(series.absence)
-        }
-        guard !expectation.accepts(last) else {
-            return objection(toRecoveryAt: last.at).map(Finding.inconclusive) ?? .met(last)
-        }
-
-        // A count that is too high stays so.
-        let canRecover = series.statistic == nil || expectation.needsMore(than: last.number)
-        guard series.isDelayed, !window.isStep, canRecover else { return .violated(last, at: window.end) }
-
-        let graceEnd = window.graceEnd ?? window.end
-        if let met = later.first(where: expectation.accepts), met.at < graceEnd {
-            return objection(toRecoveryAt: met.at).map(Finding.inconclusive) ?? .met(met)
-        }
-        guard series.completeUntil >= graceEnd || series.hasEnded else { return .undecided }
-
-        if let final = later.last, expectation.accepts(final), let reason = objection(toRecoveryAt: final.at) {
-            return .inconclusive(reason)
-        }
-        return .violated(last, at: window.end)
-    }
-
-    /// Follows each period in which the condition is false to its end, even if the window ends first.
-    private mutating func findRecoveries(within limit: Duration) -> Finding {
+    /// Follows each time for which the condition is false to its end, even if the window ends first.
+    ///
+    /// - Returns: nil if all of them have ended within the limit.
+    private mutating func findSlowRecovery(over limit: Duration) -> Finding? {
         var open: (since: Duration, sample: Sample)?
         var doubt: String?
         for (position, sample) in current.enumerated() {
             guard open != nil || sample.at < window.end else { break }
 
             let (now, isMet) = (time(of: sample), expectation.accepts(sample))
-            let since = open?.since ?? (position == 0 ? window.start : now)
+            let since = open?.since ?? (position == 0 && series.isPolled ? window.start : now)
             if now - since > limit {
                 guard series.isPolled, isMet else {
                     longest = limit
@@ -221,24 +126,25 @@ struct Judge {
             }
 
             longest = max(longest, now - since)
-            doubt = doubt ?? (isMet ? objection(toRecoveryAt: sample.at) : nil)
             open = isMet ? nil : (since, sample)
         }
+        guard let open else { return doubt.map(Finding.inconclusive) }
 
-        if let open {
-            guard !series.isPolled, series.completeUntil - open.since > limit else { return .undecided }
-
+        let deadline = open.since + limit
+        guard series.isPolled || deadline >= window.scenarioEnd else {
             longest = limit
-            return .violated(open.sample, at: open.since + limit)
+            return .violated(open.sample, at: deadline)
         }
-        guard isComplete else { return .undecided }
-        return doubt.map(Finding.inconclusive) ?? inWindow.last.map(Finding.met) ?? .inconclusive(series.absence)
+
+        // Only a probe's next sample after the deadline can show a violation.
+        let interval = series.isPolled ? zip(samples, samples.dropFirst()).map { $1.at - $0.at }.max() : nil
+        return .undecided("it has been false since \(tenths(open.since))", until: deadline + (interval ?? .zero))
     }
 
     /// Waits for a new episode. It may end later, but those that had begun before the window don't count.
     private mutating func findEpisode(within limit: Duration) -> Finding {
         let deadline = window.start + limit
-        var old = Set(samples.last { $0.at <= window.countsFrom ?? window.start }?.members ?? [])
+        var old = Set(samples.last { $0.at < window.start }?.members ?? [])
         var last = Sample(count: 0)
 
         for sample in current.prefix(while: { $0.at <= deadline }) {
@@ -246,14 +152,14 @@ struct Judge {
             last = sample
             if expectation.accepts(sample), old != Set(sample.members) {
                 longest = time(of: sample) - window.start
-                return objection(toRecoveryAt: sample.at).map(Finding.inconclusive) ?? .met(sample)
+                return .met(sample)
             }
         }
 
-        guard series.completeUntil > deadline else { return .undecided }
         guard !expectation.accepts(last) else {
             return .inconclusive("\(last.detail) was already firing; let it resolve first, or select another alert")
         }
+        guard deadline < window.scenarioEnd else { return .undecided("the alert has not fired", until: deadline) }
 
         longest = limit
         let late = current.first { $0.at > deadline && expectation.accepts($0) }
@@ -264,43 +170,56 @@ struct Judge {
 
     private mutating func find(_ statistic: Series.Statistic) -> Finding {
         // Most expectations only need the final value, which is much cheaper.
-        let needsSteps = expectation.mode != .end || series.isDelayed || series.safetyLimit != nil
-        let isFinal = isComplete || series.hasEnded
-        guard isFinal || needsSteps else { return .undecided }
+        accumulate(statistic, stepByStep: expectation.mode != .end)
+        let number = samples.last?.number ?? 0
+        // Further responses can't change a result if they can only move the value away from its bound.
+        let isBeyondBound =
+            statistic.neverFalls && number >= (expectation.threshold.number ?? 0)
+            && expectation.accepts(number) == expectation.accepts(.infinity)
 
-        accumulate(statistic, stepByStep: needsSteps)
-        let isMonotonic = expectation.mode == .end && statistic.neverFalls && expectation.acceptsZero
-        if isMonotonic, let last = unsafeSample ?? inWindow.last, violates(last) {
+        let finding = findInSamples()
+        if case .violated(let last, _, _) = finding, expectation.mode == .end, statistic.neverFalls,
+            expectation.acceptsZero
+        {
             // The limit was exceeded at a definite time.
             accumulate(statistic, stepByStep: true)
             return .violated(last, at: current.first(where: violates).map(time) ?? window.end)
         }
-
-        let finding = findInSamples()
-        guard case .met = finding, let statistics, statistic.needsResponses, expectation.hasUpperLimit else {
+        if case .violated = finding, expectation.mode != .end {
             return finding
         }
+        return isBeyondBound ? finding : openQuestion(of: statistic) ?? finding
+    }
 
-        if case .outage = statistic, statistics.hasOpenOutage {
-            return .undecided
+    /// Returns the reason why the statistic's final value is unknown; nil if it is known.
+    private func openQuestion(of statistic: Series.Statistic) -> Finding? {
+        if let request = openRequests(for: statistic).first {
+            let problem = "a request from \(tenths(request.at)) has no response"
+            return statistic.includesWaits
+                ? .undecided(problem, until: request.at + expectation.timeLimit)
+                : .inconclusive(problem + " after \(brief(request.waited)); end its fault with for or heal")
         }
-        let dependsOnHealing = window.healedAt.map { $0 >= window.end && statistics.lastResponse > $0 } ?? false
-        return dependsOnHealing ? .inconclusive(Self.metAfterHealing) : finding
+        return statistics?.openOutageStart.map {
+            .undecided("an outage has lasted since \(tenths($0))", until: $0 + expectation.timeLimit)
+        }
+    }
+
+    private func openRequests(for statistic: Series.Statistic) -> [(at: Duration, waited: Duration)] {
+        statistic.needsResponses ? series.openRequests.filter { window.counts($0.at) } : []
     }
 
     /// Computes the statistic. A response counts for the time of its request, and is in the window if that is.
     private mutating func accumulate(_ statistic: Series.Statistic, stepByStep: Bool) {
         guard case .events(let events, let senders, _) = series.samples else { return }
 
-        // A count goes on, because `within` can outlast the window.
-        let isCut = statistic.needsResponses || !stepByStep
-        var stats = RequestStats(statistic, since: window.countsFrom, until: isCut ? window.end : nil)
-        let latest = isCut ? window.end - .nanoseconds(1) : Window.never
-        samples = [Sample(at: min(window.start, latest), number: 0)]
+        // `within` can outlast the window.
+        let end = measuredTime == nil ? window.end : window.scenarioEnd
+        var stats = RequestStats(statistic, since: window.countsFrom, until: end)
+        samples = [Sample(at: min(window.start, window.end - .nanoseconds(1)), number: 0)]
 
-        func append(at time: Duration, measuredAt now: Duration) {
-            var sample = stats.sample(at: now)
-            sample.at = min(max(time, samples[samples.count - 1].at), latest)
+        func append(_ sample: Sample, before end: Duration) {
+            var sample = sample
+            sample.at = max(min(sample.at, end - .nanoseconds(1)), samples[samples.count - 1].at)
             // Only the last value of one instant counts.
             if samples[samples.count - 1].at == sample.at {
                 samples.removeLast()
@@ -310,14 +229,16 @@ struct Judge {
 
         if stepByStep {
             for event in events where senders?.contains(event.load) != false && stats.add(event) {
-                append(at: event.at, measuredAt: event.at)
+                append(stats.sample(at: event.at), before: event.countsAt < window.end ? window.end : end)
             }
         } else {
             stats.read(events, of: senders)
         }
-        if isCut {
-            append(at: series.completeUntil, measuredAt: series.completeUntil)
+
+        for request in openRequests(for: statistic) {
+            stats.addOpenRequest(after: request.waited)
         }
+        append(stats.sample(at: max(window.scenarioEnd, stats.lastResponse)), before: end)
         statistics = stats
     }
 
@@ -327,8 +248,8 @@ struct Judge {
         var judgement: Judgement
         var results: Gap.Results
         switch finding {
-        case .undecided:
-            judgement = .undecided
+        case .undecided(let problem, let time):
+            judgement = Judgement(.inconclusive(ending.undecided(problem, until: time)))
             results = []
         case .inconclusive(let reason):
             judgement = Judgement(.inconclusive(reason))
@@ -376,7 +297,8 @@ struct Judge {
             value = "\(label): \(GoDuration.format(.milliseconds(time.milliseconds)))"
         }
 
-        let detail = Double(value) == nil ? value : "last value \(value)"
+        let detail =
+            (Double(value) == nil ? value : "last value \(value)") + (series.evidenceNote.map { ", " + $0 } ?? "")
         let (count, noun) = observations
         return Verdict(
             violation: nil,
@@ -387,7 +309,7 @@ struct Judge {
 
     private var observations: (count: Int, noun: String) {
         if series.isPolled {
-            return (max(inWindow.count(where: \.isKnown), expectation.mode == .end ? 1 : 0), "sample")
+            return (inWindow.count(where: \.isKnown), "sample")
         }
         if let noun = series.eventNoun, let statistics {
             let count = series.statistic?.needsResponses == true ? statistics.responses : statistics.requests
@@ -395,7 +317,7 @@ struct Judge {
                 return (count, noun)
             }
         }
-        return (max(1, Int((min(window.end, series.completeUntil) - window.start).components.seconds)), "second")
+        return (max(1, Int((window.end - window.start).components.seconds)), "second")
     }
 
     private func concerns(_ gap: Gap, _ judgement: Judgement) -> Bool {
@@ -422,5 +344,47 @@ struct Judge {
                 period.contains(event.at) && senders?.contains(event.load) != false
                     && !event.isExit && event.response.map { !$0.isError } ?? !statistic.needsResponses
             }
+    }
+}
+
+extension History.Ending {
+    /// Explains that a result was open at the scenario's end, and names the cure.
+    ///
+    /// - Parameter time: the time that the scenario would have to outlast.
+    func undecided(_ problem: String, until time: Duration) -> String {
+        let duration = brief(time.roundedDown(to: .seconds(1)) + .seconds(1))
+        return self == .commandExit
+            ? "undecided when the command exited: \(problem); let the command run for \(duration)"
+            : #"undecided at the end: \#(problem); set duration = "\#(duration)""#
+    }
+}
+
+extension History {
+    /// Explains why a period has not begun.
+    fileprivate func absence(of period: Period, in scenario: Scenario, timeLimit: Duration) -> String {
+        switch period {
+        case .whole:
+            return "the scenario has not begun"
+        case .from(let time):
+            let problem = "its period starts at \(tenths(time))"
+            return ending.undecided(problem, until: time + max(timeLimit, Scenario.timeAfterSteps))
+        case .when(let condition):
+            let event = condition.needsLeader ? "no election took place" : "\(condition.text) was never true"
+            return "never evaluated, because \(event) between 0s and the end; if that comes later, increase duration"
+        case .after(let step, _), .during(let step, _):
+            guard let finish = scenario.steps[step].finish(ifStartedAt: steps[step].starts.first) else {
+                return "never evaluated, because the scenario ended before its step; remove duration, or increase it"
+            }
+            let problem = "its step has not finished"
+            return ending.undecided(problem, until: max(finish, end) + max(timeLimit, Scenario.timeAfterSteps))
+        }
+    }
+}
+
+extension Step {
+    /// Returns the time at which it finishes if nothing delays its actions; nil if that depends on the run.
+    fileprivate func finish(ifStartedAt start: Duration?) -> Duration? {
+        guard let start = start ?? at.map({ $0 + wait }), rolling == nil else { return nil }
+        return start + every * (times - 1) + (duration ?? action.downTime)
     }
 }

@@ -18,8 +18,6 @@ package struct Limit: Sendable, Equatable {
         static let requests = Inputs(rawValue: 8)
         /// The responses of the programs to their own clients.
         static let responses = Inputs(rawValue: 16)
-        /// The sessions and the TTL checks of the simulated clients.
-        static let ttls = Inputs(rawValue: 32)
     }
 
     enum Answer {
@@ -27,8 +25,6 @@ package struct Limit: Sendable, Equatable {
         case rejected(cure: String)
         /// The run notices it. These results of the series with these inputs are then inconclusive.
         case noticed(String, Inputs = [], Gap.Results = [])
-        /// The run notices it. It changes the state of the cluster, so any later result is inconclusive.
-        case lasting(String)
         /// It can only make a program fail. A failure is inconclusive, unless the series had worked at a later step.
         case obstacle
         /// It can't make a verdict wrong, for this reason.
@@ -146,7 +142,7 @@ extension Limit {
         "security between agents",
         "Agents have no TLS, no gossip encryption and no limit on connections between them, so a `config` block can't test "
             + "these settings.",
-        .rejected(cure: "Remove that setting")
+        .rejected(cure: Scenario.cureOfSecuritySetting)
     )
     static let forwarding = Limit(
         "forwarded instances",
@@ -279,43 +275,20 @@ extension Limit {
         "Beside a command after `--`, or a Swift test's own code, a scenario can't be repeated without a step. A control "
             + "run never leaves out a `given` block.",
         .noticed(
-            "A warning says that an expected page may have another cause, or that one may come after a silent step. An "
-                + "expected page is inconclusive if the scenario has a `given` block, but no step"
+            "A warning says that an expected page may have another cause. An expected page is inconclusive if the "
+                + "scenario has a `given` block, but no step"
         )
     )
     static let latePages = Limit(
         "late pages",
-        "A run doesn't know how late a program pages. Without a `duration`, it waits for ten minutes, or for two in real "
-            + "time. It waits longer if a real Prometheus has a rule with a long `for`.",
-        .noticed(
-            "A warning says if silence was observed for less than that time after the last fault. "
-                + "A total of calls is inconclusive if heartbeats in that time change its result"
-        )
+        "A run doesn't know how late a program pages. The default `duration` allows ten minutes for that, or two in real "
+            + "time.",
+        .noticed("A warning says if silence was observed for less than ten minutes after the last fault")
     )
     static let longTTLs = Limit(
         "long TTLs",
-        "Without a `duration`, a run waits for at most five minutes for the sessions and checks of its programs, "
-            + "lockers and registrars to expire. It doesn't wait if a job is still running under a fault. "
-            + "Totals, percentages and your own `command` don't include that time.",
-        .noticed(
-            "A pass is inconclusive if something expires in that time, and errors or lines that only begin then "
-                + "would make it fail. A warning says if a total has just kept growing, or if the run ended before a "
-                + "session or a check could expire"
-        )
-    )
-    static let healthyPeriod = Limit(
-        "healthy period",
-        "With alert rules, the programs and the loads also run during the healthy period before the scenario, which can "
-            + "take many minutes.",
-        .lasting(
-            "The report says how long they ran. "
-                + "A total or your own `command` is inconclusive if that time changes its result. A job that has not "
-                + "finished before that period is an error. If a check, a lock or a token of the setup expires early, "
-                + "later results are inconclusive. If a running program has not renewed its own, a failure counts, and "
-                + "a warning names it. A warning also names a probe, a total or a page that has met an `after` before the "
-                + "scenario, a page that a `given` block may have caused, a program that has stopped using Consul, and "
-                + "a job whose work in another program may have expired"
-        )
+        "The default `duration` allows at most five minutes for a session or a check to expire.",
+        .noticed("A warning says if one needs longer")
     )
     package static let realProcessIDs = Limit(
         "real process IDs",
@@ -414,7 +387,7 @@ extension Limit {
         servicesInConfig, agentSecurity, forwarding, refusedCall, outsideServer, outsideCall, processesInRealTime,
         newAddress, slowStartsInRealTime, otherUser, startWithoutPort, computing, computingInService, flood,
         skippedCheck, unknownTarget, watchHandlers, uncountedRequests, overload, capacity, busyProgram, metrics,
-        controlRuns, latePages, longTTLs, healthyPeriod, realProcessIDs, sharedFiles, filesOfMonitors, leftoverFiles,
+        controlRuns, latePages, longTTLs, realProcessIDs, sharedFiles, filesOfMonitors, leftoverFiles,
         settings,
     ]
 

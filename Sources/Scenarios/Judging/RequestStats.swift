@@ -2,8 +2,8 @@
 
 /// A request of a simulated client, a probe or a program, or the response to it. Anything else that a series counts,
 /// such as an election, is a request without a response.
-struct RequestEvent {
-    struct Response {
+struct RequestEvent: Equatable {
+    struct Response: Equatable {
         let isError: Bool
         let status: Int
         var took: Duration
@@ -15,20 +15,26 @@ struct RequestEvent {
         var isUnsent = false
     }
 
-    let at: Duration
+    var at = Duration.zero
     var load = 0
     var client = 0
     /// Nil for the event of sending the request.
     var response: Response?
     /// True if it is no request, but the end of its client's work. That ends an outage too.
     var isExit = false
+
+    /// The time for which it counts. A response counts for the time of its request, unless that is a blocking query.
+    var countsAt: Duration {
+        guard let response, !response.isBlocking else { return at }
+        return at - response.took
+    }
 }
 
 /// The statistics of the requests within a period.
 struct RequestStats {
     private(set) var requests = 0
     private(set) var responses = 0
-    /// The time of the latest response that has counted.
+    /// The time of the latest response that has counted, or that has ended an outage.
     private(set) var lastResponse = Duration.zero
 
     private struct Client: Hashable {
@@ -64,8 +70,8 @@ struct RequestStats {
     }
 
     var errorPercentage: Double { 100 * Double(errors) / Double(max(1, responses)) }
-    /// True if a client has had an error, and no successful response since then.
-    var hasOpenOutage: Bool { !outages.isEmpty }
+    /// The earliest time from which a client has had errors, and no successful response; nil if there is none.
+    var openOutageStart: Duration? { outages.values.min() }
 
     /// Returns the longest time that any client went without a successful response.
     func outage(at now: Duration) -> Duration {
@@ -128,12 +134,17 @@ struct RequestStats {
             return true
         }
 
-        let sent = response.isBlocking ? event.at : event.at - response.took
+        let sent = event.countsAt
         if includes(sent), statistic.needsResponses {
             add(response, of: event)
             return true
         }
         return !response.isError && sent >= end ?? sent && endOutage(with: event)
+    }
+
+    /// Adds a request that has no response after this time.
+    mutating func addOpenRequest(after wait: Duration) {
+        slowest = max(slowest, wait)
     }
 
     private func includes(_ time: Duration) -> Bool {

@@ -3,8 +3,10 @@
 import FakeConsul
 
 /// Everything that a run has recorded about one measure. Times count from the scenario's start.
+///
+/// It has nothing from the scenario's end on, apart from the responses to earlier requests.
 struct Series {
-    enum Samples {
+    enum Samples: Equatable {
         /// Each sample is the state until the next one.
         case states([Sample])
         /// States that consist of things that begin and end, such as alerts. `within` waits for a new one.
@@ -25,6 +27,9 @@ struct Series {
 
         var needsResponses: Bool { self != .count && self != .peakRate }
 
+        /// True if the wait for a response counts, also before that has arrived.
+        var includesWaits: Bool { self == .slowest || self == .outage(includesWaits: true) }
+
         /// False if further events can lower it.
         var neverFalls: Bool {
             switch self {
@@ -35,16 +40,10 @@ struct Series {
     }
 
     var samples: Samples
-    /// No sample with an earlier time will be added, and the requests before this time have their responses.
-    var completeUntil: Duration
-    /// True once the run is over, so that nothing will be added.
-    var hasEnded = false
+    /// The times of the requests that have got no response, each with the time for which the run has waited.
+    var openRequests: [(at: Duration, waited: Duration)] = []
     /// The highest value that it can have.
     var maximum = Double.infinity
-    /// A value above this is a bug whatever has caused it, such as two holders of a lock. It counts after a window too.
-    var safetyLimit: Double?
-    /// True if it follows the steps with a delay, so that it may still reach a value in a window's grace period.
-    var isDelayed = false
     /// The name of its events in the evidence; nil if the evidence is the time that was observed.
     var eventNoun: String?
     /// True if that time is also the evidence of a window without events.
@@ -53,11 +52,12 @@ struct Series {
     var absence = "nothing was observed in that time"
     /// The words before the time that `within` has measured; nil for the usual ones.
     var waitLabel: String?
+    /// Further words for the evidence of a pass.
+    var evidenceNote: String?
     var gaps: [Gap] = []
 
-    init(_ samples: Samples, completeUntil: Duration) {
+    init(_ samples: Samples) {
         self.samples = samples
-        self.completeUntil = completeUntil
     }
 
     var statistic: Statistic? { if case .events(_, _, let statistic) = samples { statistic } else { nil } }
@@ -65,24 +65,48 @@ struct Series {
 }
 
 extension Series {
-    /// Returns true if its events go on across a time at about their usual pace, as those of a poll or a retry do.
-    ///
-    /// A total of such events grows without any cause, whereas an event that ends a silence may be a reaction.
-    ///
-    /// - Parameter minIntervals: the number of other intervals that have to show this pace.
-    func continues(across time: Duration, minIntervals: Int) -> Bool {
-        guard case .events(let events, _, _) = samples, let next = events.firstIndex(where: { $0.at >= time }), next > 0
-        else { return false }
+    /// Creates the series of a total.
+    init(counting times: [Duration]) {
+        self.init(.events(times.map { RequestEvent(at: $0) }, .count))
+    }
 
-        let intervals = zip(events, events.dropFirst()).map { $1.at - $0.at }
-        let pause = intervals[next - 1]
-        let isBetweenBursts = { (interval: Duration) in interval * 100 > pause }
-        let neighbors =
-            intervals[..<(next - 1)].filter(isBetweenBursts).suffix(5)
-            + intervals[next...].filter(isBetweenBursts).prefix(5)
+    /// Creates the series of some pages or calls, or that of the periods in which alerts have fired.
+    ///
+    /// - Parameter scenario: from the start of the scenario's clock until its end.
+    init(_ pages: [Page], areAlerts: Bool, in scenario: Range<Instant>) {
+        let origin = scenario.lowerBound
+        guard areAlerts else {
+            self.init(counting: pages.filter { $0.at < scenario.upperBound }.map { $0.at - origin })
+            return
+        }
 
-        // A back-off doubles its interval, and may add some jitter.
-        return neighbors.contains { $0 * 2.5 >= pause } && neighbors.count { $0 * 10 >= pause } >= minIntervals
+        let changes = pages.flatMap { [$0.at, $0.until] } + [origin - .nanoseconds(1)]
+        let samples = Set(changes).filter { $0 < scenario.upperBound }.sorted().map { time in
+            let firing = pages.filter { $0.at <= time && time < $0.until }.map(\.name)
+            let detail = firing.prefix(3).joined(separator: ", ")
+            return Sample(at: time - origin, number: Double(firing.count), members: firing, detail: detail)
+        }
+        self.init(.episodes(samples))
+    }
+
+    /// Returns the first moment from a time on at which it meets a threshold. A total includes all earlier events.
+    func firstTime(from start: Duration, meeting threshold: Threshold) -> Duration? {
+        switch samples {
+        case .states(let all), .episodes(let all), .polls(let all):
+            let current = all.dropFirst(max(0, all.prefix { $0.at <= start }.count - 1))
+            return current.first { threshold.holds(for: $0) }.map { max($0.at, start) }
+        case .events(let events, let senders, let statistic):
+            var stats = RequestStats(statistic)
+            var now = start
+            for event in events where senders?.contains(event.load) != false {
+                if event.at > now, threshold.holds(for: stats.sample(at: now)) {
+                    return now
+                }
+                now = max(now, event.at)
+                _ = stats.add(event)
+            }
+            return threshold.holds(for: stats.sample(at: now)) ? now : nil
+        }
     }
 }
 
@@ -169,46 +193,5 @@ struct Gap {
     init(_ results: Results, _ encounter: LimitEncounter, advice: String = "", effect: Effect = .inconclusive) {
         self.init(results, encounter.text + advice, effect: effect)
         isOfLimit = true
-    }
-}
-
-/// The period for which an expectation applies. It includes its start, but not its end.
-struct Window {
-    private(set) var start: Duration
-    var end: Duration
-    /// The time from which events count; nil to count all, including those before the scenario's start.
-    var countsFrom: Duration?
-    /// True if it ends with a step. Nothing that happens afterwards can then meet the expectation.
-    var isStep = false
-    /// The time until which a delayed series can still meet `that`; nil for the window's end.
-    var graceEnd: Duration?
-    /// The time at which the run has healed its remaining faults; nil if it has not, or none was left.
-    var healedAt: Duration?
-
-    /// The time until which a value above a series' `safetyLimit` counts.
-    var safetyEnd = never
-
-    /// Later than the end of any run.
-    static let never = Duration.seconds(Int32.max)
-
-    init(start: Duration, end: Duration = never) {
-        self.start = start
-        self.end = end
-        countsFrom = start
-    }
-
-    /// True if events from before the scenario count.
-    var includesEarlyEvents: Bool { countsFrom.map { $0 < .zero } ?? true }
-
-    func counting(from time: Duration) -> Window {
-        var window = self
-        window.countsFrom = time
-        return window
-    }
-
-    func starting(at time: Duration) -> Window {
-        var window = self
-        window.start = time
-        return window
     }
 }

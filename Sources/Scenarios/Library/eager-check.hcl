@@ -1,6 +1,7 @@
 summary = "Under load, a service takes 300ms to respond. Its checks time out after 200ms, so all instances turn critical together."
-servers = 3
-clients = 3
+servers  = 3
+clients  = 3
+duration = "45s"
 
 instances "web" { count = 5  check { interval = "5s"  timeout = "200ms" } }
 

@@ -1,5 +1,6 @@
 summary = "The leader is cut off from the other servers, but not from its clients. No acknowledged write is lost, and no read is stale."
-servers = 3
+servers  = 3
+duration = "45s"
 
 load "orders" { writers = 6  rate = "2/s"  keys = "orders/" }
 load "audit"  { readers = 6  rate = "2/s"  keys = "orders/"  consistency = "consistent" }

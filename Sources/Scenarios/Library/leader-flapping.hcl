@@ -1,6 +1,7 @@
 summary = "One leader after another crashes and restarts. Writers back off between retries. Most writes succeed, and none is lost."
-servers = 3
-clients = 3
+servers  = 3
+clients  = 3
+duration = "4m"
 
 load "orders" { writers = 3  rate = "2/s"        keys  = "orders/" }
 load "jobs"   { lockers = 3  lock = "jobs/lock"  hold_time = "20s" }

@@ -1,6 +1,7 @@
 summary = "The leader can send to the other servers but receives nothing from them. It steps down, and another server takes over."
-servers = 3
-clients = 2
+servers  = 3
+clients  = 2
+duration = "45s"
 
 load "orders" { writers = 5  rate = "2/s"  keys = "orders/" }
 

@@ -1,6 +1,7 @@
 summary = "A deployment registers 50 instances while the catalog is slow. All of them soon appear, and clients see them."
-servers = 3
-clients = 2
+servers  = 3
+clients  = 2
+duration = "75s"
 
 load "web"  { registrars = 50  service = "web"  at = "10s" }
 load "shop" { watchers   = 10  service = "web" }

@@ -2,7 +2,7 @@ summary        = "Each server stops as soon as the previous one is running again
 servers        = 3
 clients        = 2
 consul_version = "1.16"
-duration       = "2m"
+duration       = "150s"
 
 load "orders" { writers = 2  rate = "1/s"  keys = "orders/" }
 

@@ -350,3 +350,21 @@ extension JSONValue {
         }
     }
 }
+
+extension Action {
+    var isFault: Bool {
+        switch self {
+        case .fault: true
+        default: false
+        }
+    }
+
+    /// True if it only lets time pass.
+    var isWait: Bool { if case .advance = self { true } else { false } }
+
+    /// The time for which a restart keeps its agents down; zero for other actions.
+    var downTime: Duration {
+        guard case .fault(.restart(_, _, _, _, let down?, _)) = self else { return .zero }
+        return down
+    }
+}

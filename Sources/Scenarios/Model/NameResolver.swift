@@ -203,6 +203,14 @@ struct NameResolver {
             throw FakeConsulError(message, field: path + ".at")
         }
 
+        if condition.unit == .percent || condition.measure == .percentile, scenario.duration == nil,
+            expectation.during.isEmpty
+        {
+            let kind = condition.unit == .percent ? "percentage" : "percentile"
+            let cure = "set the scenario's duration, or limit the expectation to a step with during"
+            throw FakeConsulError("a \(kind) depends on the length of the run; " + cure, field: path + "." + name)
+        }
+
         return ResolvedScenario.ExpectedCondition(mode: mode, condition: condition)
     }
 

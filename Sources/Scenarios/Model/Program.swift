@@ -246,6 +246,6 @@ extension Scenario {
     /// Returns a script that runs a shell command in the scenario's folder.
     func script(for command: String) -> String {
         let command = ShellCommand.unindented(command)
-        return directory.isEmpty ? command : "cd \(ScenarioRun.quoted(directory)) || exit 127; " + command
+        return directory.isEmpty ? command : "cd \(ShellCommand.quoted(directory)) || exit 127; " + command
     }
 }

@@ -43,10 +43,8 @@ struct ResolvedScenario {
 
     var alertConditions: [(path: String, condition: Condition)] { conditions.filter { scenario.needsRules(for: $1) } }
 
-    /// The conditions that start a step or a load, or activate an expectation.
-    var startConditions: [Condition] {
-        (triggers + expectationStarts + starts.compactMap { $0 }).compactMap(\.condition)
-    }
+    /// The conditions that start a step or a load.
+    var startConditions: [Condition] { (triggers + starts.compactMap { $0 }).compactMap(\.condition) }
 
     /// The measures that are recorded during the run.
     private var watched: Set<Condition.Measure> { Set(conditions.map(\.condition.measure)) }
@@ -94,7 +92,7 @@ struct ResolvedScenario {
 
             let advice = "use a probe, or the requests of a path"
             throw FakeConsulError(
-                "the requests of programs and loads only count once all programs are ready; " + advice,
+                "readiness can't depend on the requests of a program or a load; " + advice,
                 field: "program[\(index)].ready"
             )
         }
@@ -174,146 +172,6 @@ struct ResolvedScenario {
         scenario.given.enumerated().map { ("given[\($0)]", $1.action) }
             + scenario.steps.enumerated().map { ("step[\($0)]", $1.action) }
     }
-
-    /// Validates the parts of the scenario that depend on the agents.
-    ///
-    /// - Parameter isAlone: true if no command runs alongside, which could register services of its own.
-    func check(on testbed: Testbed, isAlone: Bool) throws(FakeConsulError) {
-        if isAlone {
-            try checkServices()
-        }
-
-        let validator = StepValidator(testbed)
-        try checkPrograms(on: testbed, with: validator)
-        for (index, load) in scenario.loads.enumerated() {
-            if case .callers(_, let service, _, _, _) = load.clients, !testbed.state.hasInstances(of: service) {
-                let message =
-                    "the service has no instances to call; add instances \(GoQuote.quote(service)) { count = 3 }"
-                throw FakeConsulError(message, field: "load[\(index)].service")
-            }
-            if case .callers(_, let service, _, _, _) = load.clients, testbed.state.forwardingServices.contains(service)
-            {
-                let problem = "simulated callers can't reach the program behind forward"
-                throw Limit.forwarding.error(problem, field: "load[\(index)].service")
-            }
-            guard let via = load.via else { continue }
-            try Self.at("load[\(index)].via") { () throws(FakeConsulError) in try validator.check(via) }
-        }
-
-        let actions = actionsWithPaths.filter { scenario.receiver(crashedBy: $1) == nil }
-
-        // Scaling comes first, because steps don't have to be in chronological order.
-        for (path, action) in actions.filter(\.1.isScaling) + actions.filter({ !$1.isScaling }) {
-            try Self.check(action, at: path, with: validator)
-        }
-        if !(testbed is EmbeddedTestbed) {
-            try checkOutsideCallsInRealTime(on: testbed)
-        }
-        try checkLimits(of: actions, on: testbed, with: validator)
-
-        for (index, expectation) in scenario.expectations.enumerated() {
-            guard case .journal(let match, _) = expectation.assertion else { continue }
-            try Self.at("expect[\(index)].journal") { () throws(FakeConsulError) in
-                try testbed.journal.check(match)
-            }
-        }
-
-        for (path, condition) in conditions {
-            guard let name = condition.datacenter, !testbed.datacenters.contains(name) else { continue }
-            throw FakeConsulError("unknown datacenter \(GoQuote.quote(name))", field: path)
-        }
-
-        try checkAlerts()
-        if let index = scenario.receivers.firstIndex(where: { !testbed.agents(for: .named($0.name)).isEmpty }) {
-            throw FakeConsulError("is also the name of an agent", field: "receiver[\(index)].name")
-        }
-    }
-
-    private func checkAlerts() throws(FakeConsulError) {
-        if scenario.hasRuleFiles, alertConditions.isEmpty {
-            let reason = #"no condition uses these rules; add one, such as expect { never = "alerts > 0" }"#
-            throw FakeConsulError(reason, field: "prometheus[0]")
-        }
-        for (path, condition) in alertConditions {
-            try Self.at(path) { () throws(FakeConsulError) in try scenario.alertRules?.check(condition.subject) }
-        }
-    }
-
-    private func checkPrograms(on testbed: Testbed, with validator: StepValidator) throws(FakeConsulError) {
-        guard !scenario.programs.isEmpty else { return }
-        guard testbed.state.forwardingServices.isEmpty || !scenario.declaresPrograms else {
-            throw Limit.forwarding.error("forward cannot be combined with programs", field: "instances")
-        }
-
-        for (index, program) in scenario.programs.enumerated() {
-            if testbed.state.hasInstances(of: program.name) || !testbed.agents(for: .named(program.name)).isEmpty {
-                throw FakeConsulError("is also the name of instances or an agent", field: "program[\(index)].name")
-            }
-            do {
-                try program.checkSetup(in: scenario)
-            } catch {
-                throw FakeConsulError(error.reason, field: "program[\(index)].\(error.field)")
-            }
-            guard let agents = program.agents else { continue }
-            try Self.at("program[\(index)].agent") { () throws(FakeConsulError) in try validator.check(agents) }
-        }
-        for (name, agent) in zip(scenario.declaredReplicaNames, scenario.placeReplicas(on: testbed)) {
-            validator.plan(process: name, at: agent)
-        }
-    }
-
-    /// Validates the agents and instances that an action names.
-    static func check(_ action: Action, at path: String, with validator: StepValidator) throws(FakeConsulError) {
-        switch action {
-        case .fault(let fault):
-            try at("\(path).\(fault.kind)") { () throws(FakeConsulError) in try validator.check(fault) }
-        case .request(_, _, let to?, _):
-            try at(path + ".to") { () throws(FakeConsulError) in try validator.check(to) }
-        default:
-            break
-        }
-    }
-
-    /// Rejects misspelled names of services that the scenario registers.
-    private func checkServices() throws(FakeConsulError) {
-        let actions = scenario.actions.map(\.action)
-        let texts =
-            [scenario.settings]
-            + actions.map { action in
-                switch action {
-                case .request(let line, let body, _, _): line + body
-                case .run(let command): command
-                default: ""
-                }
-            }
-
-        let known = scenario.registeredServices
-        let conditions =
-            triggers.enumerated().map { ("step[\($0)].after", $1.condition) }
-            + expectations.enumerated().map { ("expect[\($0)]", $1?.condition) }
-        let uses =
-            scenario.loads.enumerated().map { ("load[\($0)].service", $1.clients.service) }
-            + conditions.map { ($0, $1?.measure == .instances ? $1?.subject : nil) }
-
-        for case (let path, let service?) in uses where !known.contains(service) {
-            if texts.contains(where: { $0.contains(service) }) {
-                continue
-            }
-            guard let suggestion = SpellingSuggestion.hint(for: service, among: known) else { continue }
-            throw FakeConsulError("nothing registers \(GoQuote.quote(service))\(suggestion)", field: path)
-        }
-    }
-
-    private static func at(
-        _ path: String,
-        _ check: () throws(FakeConsulError) -> Void
-    ) throws(FakeConsulError) {
-        do throws(FakeConsulError) {
-            try check()
-        } catch {
-            throw FakeConsulError(error.reason, field: path)
-        }
-    }
 }
 
 extension Scenario {
@@ -321,8 +179,10 @@ extension Scenario {
         condition.measure == .alerts || condition.measure == .pages && hasRuleFiles
     }
 
+    package var hasFaultInSetup: Bool { given.contains(where: \.action.isFault) }
+
     /// The actions of the setup and of the steps, with the number of times that each one runs.
-    var actions: [(position: FaultFilter.Position, action: Action, times: Int)] {
+    var actions: [(position: ActionPosition, action: Action, times: Int)] {
         given.enumerated().map { (.given($0), $1.action, 1) }
             + steps.enumerated().map { (.step($0), $1.action, $1.times) }
     }
@@ -345,27 +205,30 @@ extension Scenario {
     }
 }
 
-extension Action {
-    fileprivate var isScaling: Bool {
-        if case .fault(.scale) = self {
-            true
-        } else {
-            false
-        }
-    }
-}
-
 extension ResolvedScenario.Trigger {
-    var enclosingStep: Int? { if case .during(let step) = self { step } else { nil } }
-
-    /// The step that it follows or accompanies.
-    var step: Int? { if case .afterStep(let step) = self { step } else { enclosingStep } }
-
     var condition: Condition? {
         if case .when(let condition) = self {
             condition
         } else {
             nil
+        }
+    }
+}
+
+/// The place of an action in its scenario, as an index.
+enum ActionPosition: Hashable, CustomStringConvertible {
+    case given(Int)
+    case step(Int)
+
+    var step: Int? {
+        guard case .step(let index) = self else { return nil }
+        return index
+    }
+
+    var description: String {
+        switch self {
+        case .given(let index): "given \(index + 1)"
+        case .step(let index): "step \(index + 1)"
         }
     }
 }

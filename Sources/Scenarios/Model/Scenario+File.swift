@@ -216,6 +216,12 @@ extension JSONValue {
         }
     }
 
+    /// The members of an object in file syntax.
+    var memberText: String {
+        guard case .object(let members) = self else { return hcl }
+        return members.map { "\($0) = \($1.hcl)" }.joined(separator: "  ")
+    }
+
     /// The members as the body of a block, with the member `name` as its label.
     ///
     /// - Parameter width: a longer block gets a line for each member.
@@ -299,13 +305,5 @@ extension Scenario {
     /// Reads a built-in scenario, such as `leader-loss`.
     public init(named name: String) throws(FakeConsulError) {
         try self.init(parsing: Self.file(named: name), name: name)
-    }
-}
-
-extension ScenarioLibrary {
-    package static let library = ScenarioLibrary {
-        Scenario.names.compactMap { name in (try? Scenario(named: name)).map { (name, $0.summary) } }
-    } play: { name, seed in
-        try Scenario(named: name).run(seed: seed).json
     }
 }

@@ -330,3 +330,31 @@ extension Expect.Assertion: CodecRepresentable {
         },
     ]
 }
+
+extension Expect {
+    /// The expectation as reports show it: `leader elected within 20s, after outage`.
+    var text: String {
+        let text =
+            switch assertion {
+            case .that(let condition, within: nil): condition
+            case .that(let condition, within: let limit?): "\(condition) within \(GoDuration.format(limit))"
+            case .always(let condition): "always \(condition)"
+            case .never(let condition): "never \(condition)"
+            case .rules: "no rule is violated"
+            case .journal, .command: assertion.json.memberText
+            }
+
+        if !during.isEmpty {
+            return "\(text), during \(during)"
+        }
+        if let at {
+            return "\(text), from \(GoDuration.format(at))"
+        }
+        return after.isEmpty ? text : "\(text), after \(after)"
+    }
+}
+
+extension Step {
+    /// The step's action in file syntax.
+    var what: String { action.json.memberText }
+}

@@ -43,7 +43,8 @@ public struct Scenario: Sendable {
     package var instances = JSONValue.null
     /// The ACL token of the steps, and of loads without their own.
     public var token: String
-    /// The duration of the scenario. By default it ends ten seconds after the last step.
+    /// The time at which the scenario ends. The default is a minute after the last step, plus the longest time limit
+    /// of an expectation or the longest TTL. An expectation on a percentage needs it, unless it is limited to a step.
     public var duration: Duration?
     /// The time within which the cluster must converge after all faults are healed.
     public var convergenceTimeout: Duration
@@ -63,7 +64,9 @@ public struct Scenario: Sendable {
     package var alertRules: (any AlertRules)?
     /// The counterpart of `alertRules` for a Prometheus among the programs.
     package var prometheusInspector: (any PrometheusInspector)?
-    /// True if only its pages matter. See `ControlRuns`.
+    /// The rise per second of each counter in the time before the scenario, by the name of its series.
+    package var counterSlopes: [String: Double] = [:]
+    /// True if only its pages and its counters matter. See `ControlRuns`.
     var isControlRun = false
     /// True if its programs are all part of a monitor. Its jobs are then its setup, and the steps wait for them.
     var isMonitor = false
@@ -135,7 +138,7 @@ extension Scenario: CodecRepresentable {
                 "Simulated service instances, as in the configuration's simulation { instances }."
             ),
             .text("token", else: "", "The ACL token of the steps, and of loads without their own."),
-            Field.optional(.duration("duration", in: Self.durationRange, "The duration of the scenario.")),
+            Field.optional(.duration("duration", in: Self.durationRange, "The time at which the scenario ends.")),
             .duration(
                 "convergence_timeout",
                 in: Self.durationRange,
@@ -296,6 +299,8 @@ extension Scenario: CodecRepresentable {
 
     package static let serverRange = 1...9
     package static let clientRange = 0...10_000
+    /// The least time for which a scenario without a `duration` goes on after its last step.
+    static let timeAfterSteps = Duration.seconds(60)
     package static let durationRange = Duration.seconds(1)...Duration.seconds(604_800)
 }
 

@@ -32,8 +32,13 @@ extension OutageTest {
         if rows.contains(where: \.outage.isPageDue) {
             lines.append("A page only counts if a control run without the outage lacks it.")
         }
-        if let time = rows.first(where: { !$0.outage.isPageDue })?.shown.pageChecks.first?.pagingTime {
-            lines.append("Silence lasts until \(brief(time)) after the outage.")
+        if let run = rows.first?.shown, !run.scenario.receivers.isEmpty {
+            lines.append("The monitor ran for \(brief(warmUp)) before each outage. To change that, pass -warm-up.")
+        }
+        if let run = rows.first(where: { !$0.outage.isPageDue })?.shown,
+            let last = run.record.history.steps.compactMap(\.finished).max()
+        {
+            lines.append("Silence lasts until \(brief(run.duration - last)) after the outage.")
         }
         return lines.joined(separator: "\n")
     }
@@ -42,37 +47,39 @@ extension OutageTest {
 
     /// The time that the test has waited for a missing page; nil if no page is missing.
     package var longestWait: Duration? {
-        rows.compactMap(\.longRun).first { $0.checks[0].verdict.isFailure }.map { $0.duration - start }
+        rows.compactMap(\.longRun).first { $0.checks[0].verdict.isFailure }.map { $0.duration - $0.outageStart }
     }
 
     /// The names of the monitor's alerts; nil if they are unknown.
-    package var alertNames: [String]? { allRuns.lazy.compactMap(\.alerts?.names).first }
+    package var alertNames: [String]? { allRuns.lazy.compactMap(\.record.alerts?.names).first }
 
     /// The names of the alerts that have fired in any run.
-    package var firedAlerts: Set<String> { Set(allRuns.flatMap { $0.alerts?.fired ?? [] }) }
+    package var firedAlerts: Set<String> { Set(allRuns.flatMap { $0.record.alerts?.fired ?? [] }) }
 
     /// Returns the reason why an alert may not work, if all runs have one.
     package func note(about alert: String) -> String? {
-        let notes = allRuns.map { $0.alerts?.notes[alert] }
+        let notes = allRuns.map { $0.record.alerts?.notes[alert] }
         return notes.contains(nil) ? nil : notes.first ?? nil
     }
 
     /// Each job with its targets.
-    package var scrapeTargets: [String] { rows.first?.shown.alerts?.targets ?? [] }
+    package var scrapeTargets: [String] { rows.first?.shown.record.alerts?.targets ?? [] }
 
     /// The doubts about the scraped targets, and about a monitor's calls and files. Those about rules are in notes.
     package var warnings: [String] {
         let ofPrograms = rows.filter { $0.shown.scenario.alertRules == nil }.flatMap { $0.shown.checks[0].warnings }
         // Only the first run may have created the file.
         let ofFiles = allRuns.flatMap(\.warnings).filter { $0.hasSuffix(Limit.filesOfMonitors.mention) }.prefix(1)
-        return (rows.flatMap { $0.shown.alerts?.assumptions ?? [] } + ofPrograms + ofFiles).unique.filter(isRelevant)
+        return (rows.flatMap { $0.shown.record.alerts?.assumptions ?? [] } + ofPrograms + ofFiles).unique.filter(
+            isRelevant
+        )
     }
 
     /// Returns false for the remark that nothing has called a receiver, if other runs have calls.
     private func isRelevant(_ remark: String) -> Bool {
         !remark.hasPrefix(ReceiverLog.noCalls)
             || allRuns.allSatisfy { run in
-                !run.notifications.contains { line in
+                !run.record.notifications.contains { line in
                     run.scenario.receivers.contains { $0.pages && line.text.hasPrefix($0.name + " ") }
                 }
             }
@@ -109,24 +116,24 @@ extension OutageTest {
 
             // An inconclusive run may have got the page.
             let longRun = row.longRun.flatMap { $0.checks[0].verdict.isFailure ? $0 : nil }
-            let waited = longRun?.scenario.duration.map { $0 - start - .seconds(1) } ?? deadline
+            let waited = longRun.map { $0.duration - $0.outageStart - .seconds(1) } ?? deadline
             let remarks = [run.findings.first?.text, row.longRun?.checks[0].remark, check.remark]
             let causes = remarks.compactMap { $0 }.filter(isRelevant)
             return "no page within \(brief(waited))\(share)" + (causes.first.map { "; " + $0 } ?? "")
         case (.failed, false):
-            let time = page.map { $0.delay < .zero ? " before it began" : " after \(brief($0.delay))" } ?? ""
+            let time = page.map { $0.isEarly ? " before it began" : " after \(brief($0.delay))" } ?? ""
             return (page?.text ?? check.verdict.reason) + time + share
         case (.inconclusive, _):
             return (check.remark ?? check.verdict.reason) + share
         }
     }
 
-    private func firstPage(of run: ScenarioRun, isDue: Bool) -> (text: String, delay: Duration)? {
-        pages(of: run).first { !isDue || $0.delay >= .zero }
-    }
-
-    private func pages(of run: ScenarioRun) -> [(text: String, delay: Duration)] {
-        (run.pageChecks.first?.pages ?? []).map { ($0.text, $0.at - run.startedAt - start) }
+    private func firstPage(of run: ScenarioRun, isDue: Bool) -> (text: String, delay: Duration, isEarly: Bool)? {
+        let pages = (run.record.pages[0] ?? []).map { page in
+            let delay = page.at - run.record.startedAt - run.outageStart
+            return (text: page.text, delay: delay, isEarly: delay < .zero || page.hasAlwaysFired)
+        }
+        return pages.first { !isDue || !$0.isEarly }
     }
 
     // MARK: Files
@@ -165,13 +172,18 @@ extension OutageTest {
     }
 
     private func json(of run: ScenarioRun) -> JSONValue {
-        let pages = (run.pageChecks.first?.pages ?? []).prefix(100).map { page -> JSONValue in
+        let pages = (run.record.pages[0] ?? []).prefix(100).map { page -> JSONValue in
             [
-                "after": .seconds(page.at - run.startedAt - start),
+                "after": .seconds(page.at - run.record.startedAt - run.outageStart),
                 "name": .string(page.name),
                 "receiver": page.receiver.map(JSONValue.string) ?? .null,
             ]
         }
         return ["seed": .number("\(run.seed)"), "verdict": .string(run.verdict.name), "pages": .array(pages)]
     }
+}
+
+extension ScenarioRun {
+    /// The time of an outage's first step.
+    fileprivate var outageStart: Duration { scenario.steps[0].at ?? .zero }
 }

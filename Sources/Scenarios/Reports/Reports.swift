@@ -108,7 +108,7 @@ extension ScenarioRun {
     public var junit: String {
         // The text report lacks these lines, because they precede it on the terminal.
         let output = (scenario.command == nil ? [] : code?.replicas.last?.output ?? []).map {
-            "\n    \(Self.time($0))  \($1)"
+            "\n    \(tenths($0))  \($1)"
         }.joined()
         let details = description + (output.isEmpty ? "" : "\n  Output of the command:" + output)
         let failed = findings.map {
@@ -149,28 +149,29 @@ extension ScenarioRun {
             ("seed", .number("\(seed)")),
             ("verdict", .string(verdict.name)),
             ("reason", .string(verdict.reason)),
+            ("duration", .string(GoDuration.format(duration))),
             ("seconds", .seconds(duration)),
             ("command", .string(command)),
             ("raft_multiplier", .number(raftMultiplier)),
             ("trace", .string(traceHash)),
-            ("agents", .array(agents.indices.map(agent))),
-            ("instances", .array(instances.map(instance))),
+            ("agents", .array(record.agents.indices.map(agent))),
+            ("instances", .array(record.instances.map(instance))),
             ("loads", .array(scenario.loads.indices.map(load) + requestsOfCode)),
             ("replicas", .array((code?.replicas ?? []).map(replica))),
             ("probes", .array((code?.probes ?? []).map(probe))),
             ("all_events", .array((code?.timeline ?? []).map { .array([.seconds($0), .string($1), .string($2)]) })),
             ("watches", lines(Array(timeline.watchEvents.prefix(Self.maxNotifications)))),
-            ("notifications", lines(Array(notifications.prefix(Self.maxNotifications)))),
-            ("charts", .array(alerts?.charts ?? [])),
+            ("notifications", lines(Array(record.notifications.prefix(Self.maxNotifications)))),
+            ("charts", .array(record.alerts?.charts ?? [])),
             ("warnings", .array(warnings.map(JSONValue.string))),
             ("faults", .array(timeline.faults.map { band($0) })),
-            ("links", .array(links.map(change))),
+            ("links", .array(record.links.map(change))),
             ("steps", .array(steps)),
             ("locks", .array((timeline.locks + (code?.locks ?? [])).map(lock))),
             ("expectations", .array(scenario.expectations.indices.map(expectation) + otherFindings)),
         ]
 
-        if let healedAt {
+        if let healedAt = record.healedAt {
             members.append(("healed_at", .seconds(healedAt)))
         }
 
@@ -179,16 +180,16 @@ extension ScenarioRun {
 
     private func agent(_ number: Int) -> JSONValue {
         [
-            "name": .string(agents[number].name),
-            "datacenter": .string(agents[number].datacenter),
-            "role": agents[number].isServer ? "server" : "client",
+            "name": .string(record.agents[number].name),
+            "datacenter": .string(record.agents[number].datacenter),
+            "role": record.agents[number].isServer ? "server" : "client",
             "states": .array(timeline.states[number].map(\.json)),
         ]
     }
 
     private func instance(_ instance: ClusterInspector.ServiceInstance) -> JSONValue {
         let states = instance.states.map { since, phase, term in
-            Timeline.State(since: max(.zero, since - startedAt), phase: phase, term: term, server: nil).json
+            Timeline.State(since: max(.zero, since - record.startedAt), phase: phase, term: term, server: nil).json
         }
         return [
             "name": .string(instance.name),
@@ -198,7 +199,7 @@ extension ScenarioRun {
             "http": .string(instance.address),
             "role": "instance",
             "states": .array(states),
-            "calls": load(instance.name, "", clients: 1, events(calls[instance.name] ?? [])),
+            "calls": load(instance.name, "", clients: 1, events(record.calls[instance.name] ?? [])),
         ]
     }
 
@@ -305,14 +306,14 @@ extension ScenarioRun {
             load.name,
             load.clients.json.memberText,
             clients: load.clients.count,
-            requests.filter { $0.load == number }
+            record.requests.filter { $0.load == number }
         )
     }
 
     /// Converts journal entries to the request events of a client.
     private func events(_ requests: [JournalEntry]) -> [RequestEvent] {
         requests.flatMap { request -> [RequestEvent] in
-            let at = request.at - startedAt
+            let at = request.at - record.startedAt
             guard at >= .zero else { return [] }
 
             let sent = RequestEvent(at: at, load: 0, client: 0, response: nil)

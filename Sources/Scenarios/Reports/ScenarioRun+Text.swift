@@ -12,7 +12,7 @@ extension ScenarioRun: CustomStringConvertible {
 
         let times = explainedTimes
         for (position, (_, text, at)) in violations.enumerated() {
-            lines.append("  failed at \(Self.time(at)): \(text)")
+            lines.append("  failed at \(tenths(at)): \(text)")
             // Failures of the same moment have the same chain.
             if times.contains(at), !violations.dropFirst(position + 1).contains(where: { $0.at == at }) {
                 lines += chain(before: at, after: times.last { $0 < at })
@@ -32,7 +32,7 @@ extension ScenarioRun: CustomStringConvertible {
         }
 
         if !passed, violations.isEmpty, case let events = chain(before: times[0], after: nil), !events.isEmpty {
-            lines += ["  Events until \(Self.time(times[0])):"] + events
+            lines += ["  Events until \(tenths(times[0])):"] + events
         }
         lines += passed || isAborted ? [] : notificationLines
         let totals = [statistics] + (verdict.isFailure ? [repetition].compactMap { $0 } : notes)
@@ -47,12 +47,12 @@ extension ScenarioRun: CustomStringConvertible {
     /// Returns the events that have led to a time, without those that an earlier failure has shown.
     private func chain(before end: Duration, after start: Duration?) -> [String] {
         guard let lines = code?.chains[end] else {
-            return events(before: end, after: start).map { "    \(Self.time($0.at))  \($0.text)" }
+            return events(before: end, after: start).map { "    \(tenths($0.at))  \($0.text)" }
         }
 
         // The timeline of the programs lacks the simulated clients.
         let ofLoads = errors(from: start ?? .zero, to: end + .nanoseconds(1))
-        return lines.map { "  " + $0 } + ofLoads.map { "    From \(Self.time($0.at)) on, \($0.text)" }
+        return lines.map { "  " + $0 } + ofLoads.map { "    From \(tenths($0.at)) on, \($0.text)" }
     }
 
     /// The last alerts and calls before the first failure, and the first ones after it, which may have been too late.
@@ -61,15 +61,17 @@ extension ScenarioRun: CustomStringConvertible {
 
         let end = violations.first?.at ?? duration
         // The heartbeats of another receiver must not push out the page in question.
-        let named = pageChecks.filter { !checks[$0.index].verdict.isPass }.map(\.condition)
+        let named = record.pages.keys.filter { !checks[$0].verdict.isPass }.compactMap {
+            record.resolved.expectations[$0]?.condition
+        }
         let others = scenario.receivers.filter { receiver in
             !named.isEmpty && !named.contains { $0.measure == .pages ? receiver.pages : $0.subject == receiver.name }
         }
-        let all = notifications.filter { line in !others.contains { line.text.hasPrefix($0.name + " ") } }
+        let all = record.notifications.filter { line in !others.contains { line.text.hasPrefix($0.name + " ") } }
         let shown = all.filter { $0.at <= end }.suffix(8) + all.filter { $0.at > end }.prefix(4)
         let kinds = (scenario.alertRules == nil ? [] : ["alerts"]) + (scenario.receivers.isEmpty ? [] : ["calls"])
         let heading = "  The " + kinds.joined(separator: " and ")
-        return [heading + (shown.isEmpty ? ": none" : ":")] + shown.map { "    \(Self.time($0.at))  \($0.text)" }
+        return [heading + (shown.isEmpty ? ": none" : ":")] + shown.map { "    \(tenths($0.at))  \($0.text)" }
     }
 
     private static let maxBufferedEvents = 12
@@ -79,7 +81,7 @@ extension ScenarioRun: CustomStringConvertible {
     package var summary: String {
         let status = isAborted ? "ERROR" : verdict.label
         let clock = code?.hasProgramsInRealTime == true ? "in real time" : "simulated"
-        return "\(status) \(title) (seed \(seed), \(Self.time(duration)) \(clock))"
+        return "\(status) \(title) (seed \(seed), \(tenths(duration)) \(clock))"
     }
 
     /// A line for each check, with its evidence in a column.
@@ -94,26 +96,26 @@ extension ScenarioRun: CustomStringConvertible {
     /// The last random faults before the first failure.
     private var randomFaultLines: [String] {
         // The chain of a program shows the faults that the seed has drawn.
-        guard code?.chains.isEmpty != false || hasChosenFaults else { return [] }
+        guard code?.chains.isEmpty != false || record.hasChosenFaults else { return [] }
 
-        let entries = faults.reports.filter { $0.time <= violations.first?.at ?? duration }
-        let lines = entries.suffix(Self.maxBufferedEvents).map { "    \(Self.time($0.time))  \($0.summary)" }
-        if lines.isEmpty, hasChosenFaults {
-            return ["  It fails without random faults."]
+        let entries = record.faults.reports.filter { $0.time <= violations.first?.at ?? duration }
+        let lines = entries.suffix(Self.maxBufferedEvents).map { "    \(tenths($0.time))  \($0.summary)" }
+        if lines.isEmpty, record.hasChosenFaults {
+            return ["  It fails without random record.faults."]
         }
 
         let limit = entries.count > lines.count ? " (last \(lines.count) of \(entries.count))" : ""
         return lines.isEmpty ? [] : ["  Random faults before the failure\(limit):"] + lines
     }
 
-    /// The totals of the run: `495 requests, 21 errors, raft_multiplier 5`.
+    /// The totals of the run: `duration 1m35s, 495 requests, 21 errors, raft_multiplier 5`.
     private var statistics: String {
-        var parts: [String] = []
+        var parts = ["duration " + GoDuration.format(duration)]
 
-        let requestCount = requests.count { $0.response == nil }
+        let requestCount = record.requests.count { $0.response == nil }
         if requestCount > 0 {
-            let errorCount = requests.count { $0.response?.isError == true && $0.response?.isUnsent == false }
-            let unsentCount = requests.count { $0.response?.isUnsent == true }
+            let errorCount = record.requests.count { $0.response?.isError == true && $0.response?.isUnsent == false }
+            let unsentCount = record.requests.count { $0.response?.isUnsent == true }
             parts += [
                 counted(requestCount, code == nil ? "request" : "simulated request"),
                 counted(errorCount, "error"),
@@ -124,9 +126,8 @@ extension ScenarioRun: CustomStringConvertible {
         if let code, scenario.declaresPrograms {
             parts += [
                 counted(code.replicas.count, "replica"),
-                counted(exposure.requests, "request") + " to Consul",
+                counted(record.exposure.requests, "request") + " to Consul",
             ]
-            parts += healthyPeriod.map { ["programs started \($0.roughText) early for the alerts"] } ?? []
         }
 
         if scenario.steps.contains(where: \.action.isRandomFaults) {
@@ -153,31 +154,16 @@ extension ScenarioRun: CustomStringConvertible {
 
     package var command: String {
         let name = scenario.source.name.isEmpty ? "FILE" : scenario.source.name
-        let rest = scenario.command?.arguments.map { " -- " + $0.map(Self.quoted).joined(separator: " ") } ?? ""
-        let source = scenario.copyOf.isEmpty ? "" : " -from " + Self.quoted(scenario.copyOf)
+        let rest = scenario.command?.arguments.map { " -- " + $0.map(ShellCommand.quoted).joined(separator: " ") } ?? ""
+        let source = scenario.copyOf.isEmpty ? "" : " -from " + ShellCommand.quoted(scenario.copyOf)
         let mode = code?.hasProgramsInRealTime == true && scenario.command == nil ? ["-real-time"] : []
         let varied = scenario.source.variedFields.flatMap { ["-vary", $0] }
-        let flags = (scenario.source.flags + varied + mode).map { " " + Self.quoted($0) }.joined()
-        let schedule = hasChosenFaults ? faults.schedule.assignment + " " : ""
-        let subcommand = (scenario.source.arguments ?? ["scenario", "run", name]).map(Self.quoted).joined(
+        let flags = (scenario.source.flags + varied + mode).map { " " + ShellCommand.quoted($0) }.joined()
+        let schedule = record.hasChosenFaults ? record.faults.schedule.assignment + " " : ""
+        let subcommand = (scenario.source.arguments ?? ["scenario", "run", name]).map(ShellCommand.quoted).joined(
             separator: " "
         )
         return schedule + "fake-consul \(subcommand)\(source)\(flags) -seed \(seed)\(rest)"
-    }
-
-    /// Quotes a word for the shell, if necessary.
-    package static func quoted(_ word: String) -> String {
-        let isPlain = !word.isEmpty && word.allSatisfy { $0.isLetter || $0.isNumber || "-_./:=,@%+".contains($0) }
-        if isPlain {
-            return word
-        }
-        let parts = word.split(separator: "'", omittingEmptySubsequences: false)
-        return "'" + parts.joined(separator: #"'\''"#) + "'"
-    }
-
-    static func time(_ time: Duration) -> String {
-        let tenths = (abs(time.milliseconds) + 50) / 100
-        return (time < .zero && tenths > 0 ? "-" : "") + "\(tenths / 10).\(tenths % 10)s"
     }
 
     private func events(before end: Duration, after start: Duration?) -> [(at: Duration, text: String)] {
@@ -192,13 +178,13 @@ extension ScenarioRun: CustomStringConvertible {
         for (agent, states) in timeline.states.enumerated() {
             for (last, state) in zip(states, states.dropFirst()) where state.phase != last.phase {
                 let term = state.phase == .leader ? " in term \(state.term)" : ""
-                events.append((state.since, "\(agents[agent].name): \(state.phase.rawValue)\(term)"))
+                events.append((state.since, "\(record.agents[agent].name): \(state.phase.rawValue)\(term)"))
             }
         }
 
         for fault in timeline.faults {
             // The final healing follows the failures of its instant.
-            if let to = fault.to, to > fault.from, to != healedAt || to < end {
+            if let to = fault.to, to > fault.from, to != record.healedAt || to < end {
                 events.append((to, fault.endDescription))
             }
         }
@@ -224,7 +210,7 @@ extension ScenarioRun: CustomStringConvertible {
     /// Returns the errors of each load within a time range.
     private func errors(from start: Duration, to end: Duration) -> [(at: Duration, text: String)] {
         var errors: [Int: (at: Duration, first: String, count: Int)] = [:]
-        for event in requests where event.at >= start && event.at < end {
+        for event in record.requests where event.at >= start && event.at < end {
             guard let response = event.response, response.isError, !response.isUnsent else { continue }
             errors[event.load, default: (event.at, response.message, 0)].count += 1
         }
@@ -258,9 +244,4 @@ extension Timeline.Span {
         default: "\(name) healed"
         }
     }
-}
-
-extension Step {
-    /// The step's action in file syntax.
-    var what: String { action.json.memberText }
 }

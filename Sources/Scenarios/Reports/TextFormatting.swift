@@ -41,15 +41,6 @@ package func wrapped(_ text: String, width: Int) -> [String] {
     return lines
 }
 
-/// Formats a duration in whole seconds, without trailing zero units: `5m`.
-package func brief(_ duration: Duration) -> String {
-    var text = GoDuration.format(.seconds((duration.milliseconds + 500) / 1_000))
-    for ending in ["m0s", "h0m"] where text.hasSuffix(ending) {
-        text.removeLast(2)
-    }
-    return text
-}
-
 extension Verdict {
     /// Combines the verdicts of several checks. The reason names those that did not pass.
     package init(summarizing checks: [(name: String, verdict: Verdict)], _ noun: String, detail: String = "") {

@@ -38,6 +38,8 @@ final class ActionRunner {
     private var snapshots: [String: [UInt8]] = [:]
     /// The commands that the run waits for.
     private(set) var runningCommands = 0
+    /// The steps that are retrying a fault, because it is impossible.
+    private(set) var retryingSteps: Set<Int?> = []
 
     /// The maximum number of retries, one per second, for a request or a fault that the cluster cannot execute.
     private static let maxRetries = 60
@@ -97,11 +99,8 @@ final class ActionRunner {
             }
 
             done(nil)
-        case .advance(let time) where run.programs != nil:
-            // Programs must live through that time.
-            run.after(time) { done(nil) }
         case .advance(let time):
-            testbed.controlClock(.advance(by: time, .lapse), completion: run.ifAlive(done))
+            run.after(time) { done(nil) }
         case .run(let command):
             runCommand(command, of: step, done)
         case .signal(let signal, let target):
@@ -203,6 +202,7 @@ final class ActionRunner {
                 return done("scenarios can't inject faults into a multi-process cluster")
             }
 
+            retryingSteps.remove(step)
             injected(state)
             track(state, of: step, for: injection.lifetime, done)
         } catch {
@@ -211,8 +211,10 @@ final class ActionRunner {
             }
 
             guard attemptsLeft > 0 else { return done(error.reason) }
+
+            retryingSteps.insert(step)
             run.after(.seconds(1)) { [self] in
-                guard !run.isCutShort else { return done(nil) }
+                guard !run.hasEnded else { return }
                 inject(injection, of: step, attemptsLeft: attemptsLeft - 1, done, injected)
             }
         }
@@ -224,8 +226,8 @@ final class ActionRunner {
         onHeal(of: step) { isHealed = true }
 
         for (index, entry) in schedule.entries.enumerated() {
-            run.after(entry.at) {
-                if !isHealed {
+            run.after(entry.at) { [self] in
+                if !isHealed, !run.hasEnded {
                     inject(index)
                 }
             }

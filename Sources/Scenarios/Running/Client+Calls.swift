@@ -25,7 +25,7 @@ extension Client {
             every: rate.interval,
             within: limit,
             resolvesFirst: resolvesFirst,
-            lookupDeadline: run.clientTime + max(limit, .seconds(1))
+            lookupDeadline: run.elapsed + max(limit, .seconds(1))
         )
     }
 
@@ -62,9 +62,9 @@ extension Client {
             )
         }
         // Like a real client, it looks the service up before it serves.
-        guard resolvesFirst || !targets.isEmpty || run.clientTime >= lookupDeadline else { return }
+        guard resolvesFirst || !targets.isEmpty || run.elapsed >= lookupDeadline else { return }
 
-        let sent = run.clientTime
+        let sent = run.elapsed
         run.clients.record(self, nil)
 
         if resolvesFirst {
@@ -104,7 +104,7 @@ extension Client {
         let response = RequestEvent.Response(
             isError: !errorMessage.isEmpty,
             status: status,
-            took: run.clientTime - sent,
+            took: run.elapsed - sent,
             message: errorMessage.truncated
         )
 

@@ -199,11 +199,11 @@ package final class Client {
     private func record(_ response: RequestEvent.Response?) -> Duration {
         if !isCaller {
             run.clients.record(self, response)
-        } else if response == nil {
+        } else if response == nil, !run.hasEnded {
             run.clients.lookups += 1
         }
 
-        return run.clientTime
+        return run.elapsed
     }
 
     /// Sends a request. The statuses in `expectedStatuses` do not count as errors.
@@ -247,7 +247,7 @@ package final class Client {
         lastResponse = RequestEvent.Response(
             isError: !isSuccess,
             status: status,
-            took: run.clientTime - sent,
+            took: run.elapsed - sent,
             message: message,
             isBlocking: usesBlockingQueries
         )
@@ -259,9 +259,9 @@ package final class Client {
     private func write(to folder: String, of keys: Int, _ count: Int, _ rate: Rate) {
         let key = run.kvHistory.key(random.below(UInt64(keys)), in: folder)
         let value = "\(load)-\(number)-\(count)"
-        let operation = run.kvHistory.begin(value, key, in: datacenter, by: number, at: run.now)
+        let operation = run.kvHistory.begin(value, key, in: datacenter, by: number, at: run.elapsed)
         send("PUT", Self.path(of: key), value) { [self] response, _ in
-            run.kvHistory.end(operation, response, at: run.now)
+            run.kvHistory.end(operation, response, at: run.elapsed)
             continueAt(rate) { [self] in write(to: folder, of: keys, count + 1, rate) }
         }
     }
@@ -274,11 +274,11 @@ package final class Client {
     ) {
         let key = run.kvHistory.key(random.below(UInt64(keys)), in: folder)
         let isChecked = consistency == .consistent
-        let operation = isChecked ? run.kvHistory.begin(nil, key, in: datacenter, by: number, at: run.now) : nil
+        let operation = isChecked ? run.kvHistory.begin(nil, key, in: datacenter, by: number, at: run.elapsed) : nil
         let query = consistency == .default ? "" : "&" + consistency.rawValue
         send("GET", Self.path(of: key) + "?raw" + query, expectedStatuses: [200, 404]) { [self] response, _ in
             if let operation {
-                run.kvHistory.end(operation, response, at: run.now)
+                run.kvHistory.end(operation, response, at: run.elapsed)
             }
             continueAt(rate) { [self] in read(from: folder, of: keys, rate, consistency) }
         }
@@ -328,14 +328,14 @@ package final class Client {
         onResponse: @escaping (ConsulResponse) -> Void,
         next: @escaping (UInt64) -> Void
     ) {
-        let sent = run.clientTime
+        let sent = run.elapsed
         let target = target + "index=\(index)&wait=5m"
         send("GET", target, within: .seconds(330), expectedStatuses: expectedStatuses) { [self] response, isSuccess in
             guard isSuccess else { return waitWithBackoff(.zero) { next(index) } }
 
             onResponse(response)
             // Treat an immediate response without a newer index as an error, to avoid a busy loop.
-            if response.indexOrZero <= index, index > 0, run.clientTime - sent < .seconds(1) {
+            if response.indexOrZero <= index, index > 0, run.elapsed - sent < .seconds(1) {
                 failures += 1
             }
 
@@ -387,7 +387,7 @@ package final class Client {
             "TTL": .string(GoDuration.format(job.ttl)),
         ]
 
-        let sentAt = run.clientTime
+        let sentAt = run.elapsed
         send("PUT", "/v1/session/create", body.compact) { [self] response, isSuccess in
             guard isSuccess, let id = response.json["ID"]?.text else {
                 return waitWithBackoff(.seconds(1)) { [self] in createSession(for: job) }
@@ -401,7 +401,7 @@ package final class Client {
     /// Renews the session until it has expired, or may have.
     private func renew(_ id: String, for job: Job) {
         let end = session.since + job.ttl
-        wait(end - run.clientTime) { [self] in
+        wait(end - run.elapsed) { [self] in
             if session == (id, end - job.ttl) {
                 loseSession(for: job)
             }
@@ -410,7 +410,7 @@ package final class Client {
         wait(job.ttl / 3) { [self] in
             guard session.id == id else { return }
 
-            let sentAt = run.clientTime
+            let sentAt = run.elapsed
             send("PUT", "/v1/session/renew/" + id, within: job.ttl / 2) { [self] response, isSuccess in
                 guard session.id == id else { return }
 

@@ -5,7 +5,7 @@ import FakeConsul
 /// The simulated clients of a run, with their requests and their views of the cluster.
 final class ClientPool {
     private(set) var all: [Client] = []
-    /// The requests of all clients, and their responses, in order.
+    /// The requests of all clients during the scenario, and their responses, in order.
     private(set) var requests: [RequestEvent] = []
     /// The number of requests that callers have sent to Consul.
     var lookups = 0
@@ -18,6 +18,8 @@ final class ClientPool {
     private let watchesRequests: Bool
     /// For each load, the number of clients with each view of the cluster.
     private var viewCounts: [Int: [Client.View: Int]] = [:]
+    /// For each load, the number of `requests` without a response; nil for loads whose queries are meant to wait.
+    private var openCounts: [Int?]
     private var lastList = (body: [UInt8](), ids: [String](), addresses: [String]())
     private lazy var registeredServices = scenario.registeredServices
 
@@ -29,6 +31,7 @@ final class ClientPool {
         scenario = run.scenario
         testbed = run.testbed
         watchesRequests = run.resolved.watchesRequests
+        openCounts = scenario.loads.map { $0.clients.usesBlockingQueries ? nil : 0 }
     }
 
     func start(load number: Int) {
@@ -51,10 +54,14 @@ final class ClientPool {
 
     /// Records that a client sent a request or received a response.
     func record(_ client: Client, _ response: RequestEvent.Response?) {
-        let now = run.now
-        guard now >= .zero else { return }
+        let event = RequestEvent(at: run.now, load: client.load, client: client.number, response: response)
+        let countsAt = event.countsAt
+        guard run.hasBegun, run.includes(countsAt) else { return }
 
-        requests.append(RequestEvent(at: now, load: client.load, client: client.number, response: response))
+        requests.append(event)
+        if countsAt >= .zero, response?.isUnsent != true {
+            openCounts[client.load]? += response == nil ? 1 : -1
+        }
         if requests.count == Self.maxEvents {
             run.abort(because: "more than \(Self.maxEvents / 2) requests")
         }
@@ -96,31 +103,24 @@ final class ClientPool {
 
     // MARK: Measures
 
-    /// Returns the time of the first request that has no response. Only loads without blocking queries count.
-    func oldestOpenRequest(of load: Int?) -> Duration? {
-        var waiting = scenario.loads.enumerated().map { number, candidate in
-            switch candidate.clients {
-            case .writers, .readers, .callers, .resolvers, .registrars:
-                number == load ?? number ? candidate.clients.count : 0
-            case .watchers, .keyWatchers, .lockers, .like: 0
-            }
-        }
+    /// The number of the clients' requests to Consul. The `requests` of callers are calls to instances instead.
+    var consulRequestCount: Int {
+        let areCallers = scenario.loads.map { if case .callers = $0.clients { true } else { false } }
+        return lookups + requests.count { $0.response == nil && !areCallers[$0.load] }
+    }
 
-        // Only the latest event of each client matters.
-        var remaining = waiting.reduce(0, +)
-        var seen = waiting.map { _ in Set<Int>() }
-        var oldest: Duration?
-        var index = requests.count
-        while remaining > 0, index > 0 {
-            index -= 1
-            let event = requests[index]
-            if waiting[event.load] > 0, seen[event.load].insert(event.client).inserted {
-                waiting[event.load] -= 1
-                remaining -= 1
-                oldest = event.response == nil ? event.at : oldest
-            }
+    var hasOpenRequests: Bool { openCounts.contains { ($0 ?? 0) > 0 } }
+
+    /// Returns the times of the requests that have no response, for one load or for all.
+    func openRequests(of load: Int?) -> [Duration] {
+        let loads = openCounts.indices.filter { (openCounts[$0] ?? 0) > 0 && $0 == (load ?? $0) }
+        guard !loads.isEmpty else { return [] }
+
+        var counts: [Duration: Int] = [:]
+        for event in requests where loads.contains(event.load) && event.response?.isUnsent != true {
+            counts[event.countsAt, default: 0] += event.response == nil ? 1 : -1
         }
-        return oldest
+        return counts.filter { $0.value > 0 }.keys.sorted()
     }
 
     /// Returns the number of a load's registrars without a passing instance.

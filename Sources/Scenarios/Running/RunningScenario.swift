@@ -4,28 +4,15 @@ import FakeConsul
 
 /// One run of a scenario on a testbed.
 ///
-/// It sets up the cluster, runs the steps while clients generate load, heals all faults, and waits for the cluster to
-/// converge. Meanwhile, its sources record series, from which the judge decides the expectations at the end.
+/// It sets up the cluster, runs the steps until the scenario's end, heals all faults, and waits for the cluster to
+/// converge. Its result has the history of that time. It judges nothing, and only its default end depends on the
+/// expectations.
 package final class RunningScenario {
-    /// How long clients run before and after the steps.
     package struct Timing: Sendable {
-        /// The warm-up period. Requests during it are not counted.
+        /// The time for which the clients run before the scenario. Their requests in that time are not counted.
         var warmUpTime = Duration.seconds(2)
-        /// The time for which clients keep running after all faults are healed.
-        var coolDownTime = Duration.seconds(10)
 
         static let withoutWarmUp = Timing(warmUpTime: .zero)
-    }
-
-    /// The time for which a run waits before its start: for a moment between two scrapes, and for the rules' data.
-    struct HealthyPeriod {
-        let time: Range<Instant>
-
-        var length: Duration { time.upperBound - time.lowerBound }
-
-        var text: String {
-            "the \(length.roughText) for which the programs ran before the scenario, while the alerts got their data"
-        }
     }
 
     let resolved: ResolvedScenario
@@ -45,59 +32,42 @@ package final class RunningScenario {
     private(set) lazy var settingsWithoutEffect = scenario.settingsWithoutEffect?.warning
     private(set) var programs: ProgramSet?
     let receivers: [ReceiverLog]
-    private(set) var alerts: AlertMonitor?
-    private(set) var realAlerts: AlertSummary?
-    private(set) var realRuleTimes = RuleTimes()
-    var healthyPeriod: HealthyPeriod? { alertDelay.time.map(HealthyPeriod.init) }
-    private(set) lazy var alertDelay = AlertDelay(in: self)
-    /// The checks that the `given` blocks have made fail, and that no program has repaired when all are ready.
-    private var failingChecksOfSetup: Set<ClusterInspector.CheckKey> = []
+    private(set) var alerts: (any AlertEvaluator)?
+    private(set) lazy var defaultEnd = DefaultEnd(of: self)
     /// These two observe the programs.
     private(set) var tracker: RequestTracker?
     private(set) var recorder: TimelineRecorder?
 
     var kvHistory = KVHistoryRecorder()
     var timeline: Timeline
-    private lazy var checks = resolved.expectations.indices.map { ExpectationCheck($0, in: self) }
-    /// The result of each expectation; empty until the run is over.
-    private(set) var judgements: [Judgement] = []
-    /// The expectations about pages, for the control runs.
-    var pageChecks: [PageCheck] { hasBegun ? checks.compactMap(\.pageCheck) : [] }
     /// The failures besides those of expectations, such as violated invariants, and steps that did not run.
-    private(set) var findings: [(violation: ScenarioRun.Violation, inputs: Limit.Inputs)] = []
-    /// The times of the failures that don't count, because a gap or a limit can have caused them.
-    private(set) var withdrawnTimes: [Duration] = []
+    private(set) var findings: [(violation: Violation, inputs: Limit.Inputs)] = []
     private(set) var warnings: [String] = []
     /// The invariants that were not violated, and the doubts about the whole run.
-    private(set) var invariantChecks: [ScenarioRun.Check] = []
+    private(set) var invariantChecks: [Check] = []
     /// True if a step never ran, or a load never started.
-    private(set) var isIncomplete = false
+    var isIncomplete = false
 
-    /// The origin of the scenario's clock. While the run waits for the user's code, it is far in the future.
-    private(set) var startedAt: Instant
-    /// The part of that wait that was not needed; nil until the clock starts.
-    private var skippedTime: Duration?
-    /// The time after which no step starts. Healing follows, unless it would decide an expectation.
-    private(set) var stepsEndedAt: Duration?
-    /// The longest time that a session or a check needed to expire, measured at each step and after the last one.
-    private(set) var expiryTime = Duration.zero
-    /// The part of that time for which expectations may wait after the end of the steps.
-    private(set) var expiryWait = Duration.zero
-    /// Nil unless an expectation has to know whether anything has expired in that time.
-    private(set) var expiries: ExpiryObserver?
-    /// True if the command has exited before the steps had ended.
-    private(set) var isCutShort = false
+    /// The origin of the scenario's clock. Until that starts, it is far in the future.
+    private(set) var startedAt = Instant.latest
+    /// The scenario's end; nil until it is known.
+    private(set) var end: Duration?
+    private(set) var ending = History.Ending.duration
+    /// Nil until the responses to the scenario's requests have arrived.
+    private var history: History?
+    private var isEnding = false
+    /// The time of the final healing; nil until then.
     private(set) var healedAt: Duration?
-    /// True if faults were left at the end of the steps.
-    private(set) var hasHealedFaults = false
-    /// The time at which the cluster had converged, and the jobs had finished.
-    private(set) var convergedAt: Duration?
-    /// True once the clients and the probes have stopped.
+    /// True once the clients have stopped.
     private(set) var isOver = false
-    private var finish: ((ScenarioRun) -> Void)?
+    private let createdAt: Instant
+    private var finish: ((FinishedRun) -> Void)?
 
     package static let journalCapacity = 200_000
-    private static let maxExpiryWait = Duration.seconds(300)
+    /// A server reports some gauges for the first time after nine seconds.
+    private static let timeUntilFirstGauges = Duration.seconds(10)
+    /// The time after the end within which the scenario's requests must get their responses.
+    private static let responseTimeout = Duration.seconds(60)
 
     init(
         _ resolved: ResolvedScenario,
@@ -106,7 +76,7 @@ package final class RunningScenario {
         timing: Timing,
         faultLog: FaultLog,
         faultFilter: FaultFilter? = nil,
-        finish: @escaping (ScenarioRun) -> Void
+        finish: @escaping (FinishedRun) -> Void
     ) {
         self.resolved = resolved
         self.timing = timing
@@ -115,7 +85,7 @@ package final class RunningScenario {
         self.testbed = testbed
         observer = ChangeObserver(testbed)
         self.finish = finish
-        startedAt = testbed.now
+        createdAt = testbed.now
         timeline = Timeline(testbed)
         receivers = resolved.scenario.receivers.map { ReceiverLog($0, for: resolved.conditions.map(\.condition)) }
         for log in receivers {
@@ -130,21 +100,30 @@ package final class RunningScenario {
             testbed.journal.excludeSimulatedClients()
         }
         steps.drawSchedules()
-        prepare(0, after: scenario.given.isEmpty ? [] : testbed.state.failingChecks)
+
+        // Unlike a cluster, a lone server has only just started. Its first scrape must not stand for the past.
+        if scenario.alertRules != nil, testbed.agents.count == 1 {
+            testbed.after(Self.timeUntilFirstGauges) { [self] in prepare(0) }
+        } else {
+            prepare(0)
+        }
     }
 
     private var hasCodeUnderTest: Bool { !scenario.programs.isEmpty }
-    /// True if the time at which the scenario's clock starts is not known in advance.
-    private var hasOpenStart: Bool { hasCodeUnderTest || scenario.alertRules != nil }
 
-    /// The time since the run started.
+    /// The time on the scenario's clock. It is far below zero until that starts.
     var now: Duration { testbed.now - startedAt }
-    /// The time for the simulated clients. Unlike `now`, it doesn't jump when the user's code is ready.
-    var clientTime: Duration { now - (skippedTime ?? .zero) }
-    /// True from the end of the setup until the run starts.
-    package var isWarmingUp: Bool { now < .zero }
-    /// True once the scenario's clock has started, and the sources have seen the state before that.
-    private(set) var hasBegun = false
+    /// The time since the setup began. Unlike `now`, it doesn't jump.
+    var elapsed: Duration { testbed.now - createdAt }
+    var hasBegun: Bool { startedAt != .latest }
+    /// True from the scenario's end on, and after an abort.
+    var hasEnded: Bool { isOver || !includes(now) }
+
+    /// Returns true if a time is before the scenario's end.
+    func includes(_ time: Duration) -> Bool {
+        guard let end else { return true }
+        return time < end
+    }
 
     /// Returns a callback that does nothing once the run has been deallocated. The testbed can outlive the run, so
     /// clients and actions must pass it only such callbacks.
@@ -177,49 +156,38 @@ package final class RunningScenario {
 
     // MARK: Starting
 
-    /// - Parameter oldFailures: the checks that have failed before the setup.
-    private func prepare(_ given: Int, after oldFailures: Set<ClusterInspector.CheckKey>) {
-        guard given < scenario.given.count else {
-            failingChecksOfSetup = given > 0 ? testbed.state.failingChecks.subtracting(oldFailures) : []
-            return warmUp()
-        }
+    private func prepare(_ index: Int) {
+        guard index < scenario.given.count else { return startLoads() }
 
-        steps.perform(Step(scenario.given[given].action, for: scenario.given[given].duration), at: .given(given)) {
-            [self] errorMessage in
+        let given = scenario.given[index]
+        steps.perform(Step(given.action, for: given.duration), at: .given(index)) { [self] errorMessage in
             if let errorMessage {
-                return abort(because: "given \(given + 1): \(errorMessage)")
+                return abort(because: "given \(index + 1): \(errorMessage)")
             }
-            prepare(given + 1, after: oldFailures)
+            defaultEnd.includeSetupFault(for: given.duration ?? .zero)
+            prepare(index + 1)
         }
     }
 
-    /// Gives the clients time for their first requests, which are not counted, and then starts the run.
-    private func warmUp() {
-        // A command may run with a paused clock, so it must not wait for a warm-up that nothing needs.
-        let isNeeded = !hasCodeUnderTest || !scenario.loads.isEmpty || !scenario.given.isEmpty || !receivers.isEmpty
-        let time = isNeeded ? timing.warmUpTime : .zero
-        startedAt = testbed.now + time + (hasOpenStart ? Field<Duration>.maxDuration : .zero)
+    /// Gives the clients time for their first requests, and then starts the programs.
+    private func startLoads() {
         for load in resolved.starts.indices where resolved.starts[load] == nil {
             steps.start(load: load)
         }
 
-        testbed.after(time) { [self] in
+        // A command may run with a paused clock, so it must not wait for a warm-up that nothing needs.
+        let isNeeded =
+            !hasCodeUnderTest || !scenario.loads.isEmpty || !scenario.given.isEmpty || !receivers.isEmpty
+            || scenario.alertRules != nil
+        if !scenario.declaresPrograms {
+            startAlerts()
+        }
+        testbed.after(isNeeded ? timing.warmUpTime : .zero) { [self] in
             for receiver in receivers {
                 receiver.isCounting = true
             }
-            alertDelay.endSetup()
-            observeStartsOfExpectations()
-            hasCodeUnderTest ? startCodeUnderTest() : waitForScrapePhase()
+            hasCodeUnderTest ? startCodeUnderTest() : begin()
         }
-    }
-
-    /// The condition in an `after` can become true before the scenario, and the events since then count.
-    private func observeStartsOfExpectations() {
-        guard resolved.expectationStarts.contains(where: { $0.condition != nil }) else { return }
-
-        observer.watchesRequests = resolved.watchesRequests
-        observer.onChange = { [weak self] in self?.checks.forEach { $0.updateBeforeScenario() } }
-        observer.onChange()
     }
 
     private func startCodeUnderTest() {
@@ -227,121 +195,70 @@ package final class RunningScenario {
         recorder = testbed.recordTimeline()
         tracker = RequestTracker(self)
         programs?.start { [unowned self] in
-            guard scenario.declaresPrograms else { return waitForScrapePhase() }
+            guard scenario.declaresPrograms else { return startCommand() }
 
             steps.drawSchedules()
-            after(timing.warmUpTime + (programs?.phaseShift ?? .zero)) { [unowned self] in waitForScrapePhase() }
+            startAlerts()
+            after(timing.warmUpTime + (programs?.phaseShift ?? .zero)) { [unowned self] in startCommand() }
         }
     }
 
-    /// True if the setup has injected a fault, whose effects may last, or has left a check failing.
-    var hasFaultySetup: Bool { scenario.given.contains(where: \.action.isFault) || !failingChecksOfSetup.isEmpty }
-    private var hasFaults: Bool { timeline.hasActiveFaults || hasFaultySetup }
-
-    /// A job and a fault of the setup must meet the steps at their usual time, so nothing may delay the scenario then.
-    private func waitForScrapePhase() {
-        if !failingChecksOfSetup.isEmpty {
-            failingChecksOfSetup.formIntersection(testbed.state.failingChecks)
-        }
-        guard scenario.declaresPrograms, !hasFaults else { return startAlerts() }
-        guard let job = programs?.unfinishedJob else {
-            guard let shift = programs?.scrapeShift, shift > .zero else { return startAlerts() }
-
-            alertDelay.begin()
-            return after(shift) { [unowned self] in startAlerts() }
-        }
-        guard scenario.alertRules != nil || realPrometheus != nil else { return startAlerts() }
-
-        let text =
-            "\(job), so it could miss the steps while the alerts get their data. If it sets something up, run it in a "
-            + "given block. If the alerts need its work, let it keep running, without job = true. If the steps are "
-            + "meant for it, test it in a file without alerts"
-        abort(because: LimitEncounter(.healthyPeriod, text).text)
-    }
-
-    /// The Prometheus among the programs, if the run can give it a healthy period.
-    private var realPrometheus: PrometheusServer? {
-        scenario.prometheusInspector != nil && testbed is EmbeddedTestbed ? PrometheusServer(in: self) : nil
-    }
-
-    /// Starts the simulated Prometheus, if there is one, and then the command or the scenario's clock.
+    /// Starts the simulated Prometheus during the last warm-up, so that its first scrape comes before the steps.
     private func startAlerts() {
-        guard let rules = scenario.alertRules else { return fillRangesOfRealPrometheus() }
-
         do {
-            alerts = AlertMonitor(try rules.makeEvaluator(for: scenario, on: testbed), in: self)
-            alertDelay.begin()
-            alerts?.evaluator.start(
-                hasFaults: { [weak self] in self?.hasFaults ?? true },
-                then: { [weak self] in self?.startCommand() }
-            )
+            alerts = try scenario.alertRules?.makeEvaluator(for: scenario, on: testbed)
         } catch {
-            abort(because: error.reason)
+            return abort(because: error.reason)
         }
-    }
-
-    /// An average over a range that began with the run would react much faster than in production.
-    private func fillRangesOfRealPrometheus() {
-        guard let inspector = scenario.prometheusInspector, let server = realPrometheus else { return startCommand() }
-
-        inspector.readRuleTimes(of: server) { [self] times in
-            guard !hasFaults || times.history == .zero else {
-                let text = "a rule of Prometheus " + RuleTimes.lackOfHistory(GoDuration.format(times.history))
-                return abort(because: LimitEncounter(.healthyPeriod, text).text)
-            }
-
-            realRuleTimes = times
-            alertDelay.begin()
-            after(times.history) { [unowned self] in startCommand() }
+        if let alerts {
+            after(timing.warmUpTime / 2, alerts.start)
         }
     }
 
     private func startCommand() {
-        alertDelay.end()
-        guard let programs, let command = programs.command else { return begin() }
+        guard let programs, let command = programs.command, !isOver else { return begin() }
         programs.startCommand(command)
     }
 
     /// Starts the scenario's clock, unless it is running.
     func begin() {
-        guard skippedTime == nil, !isOver else { return }
+        guard !hasBegun, !isOver else { return }
 
-        sources.record()
-        startClock()
-        hasBegun = true
+        startedAt = testbed.now
+        recorder?.origin = startedAt
         recorder?.note("its clock starts", from: "scenario")
+        tracker?.begin()
+        alerts?.recordTargets()
         if faultFilter == nil {
             faultLog.start = startedAt
         }
 
         // Reports show the callers of each instance, and checks of the journal need all of it.
-        let readsJournal = resolved.expectations.contains { $0?.condition.isAboutPath ?? true }
+        let readsJournal =
+            resolved.expectations.contains { $0 == nil } || resolved.conditions.contains(where: \.condition.isAboutPath)
         if readsJournal || !testbed.state.instances(since: startedAt).isEmpty {
             testbed.journal.setCapacity(Self.journalCapacity)
         }
 
         observer.watchedData = resolved.watchedData
         observer.watchesRequests = resolved.watchesRequests
-        observer.onChange = { [weak self] in self?.evaluate() }
+        observer.onChange = { [weak self] in
+            self?.evaluate()
+            self?.endIfDue()
+        }
         observer.onWatchEvent = { [weak self] agent, text in
             guard let self else { return }
             let time = now
             timeline.recordWatchEvent(text, of: agent, at: time)
         }
+
+        sources.record()
+        scenario.duration.map { setEnd($0) }
         steps.begin()
         if resolved.startConditions.contains(where: scenario.needsRules) {
-            alerts?.follow()
+            followAlerts()
         }
         evaluate()
-    }
-
-    private func startClock() {
-        guard skippedTime == nil else { return }
-
-        let skipped = hasOpenStart ? startedAt - testbed.now : .zero
-        skippedTime = skipped
-        startedAt = startedAt - skipped
-        recorder?.origin = startedAt
     }
 
     // MARK: Events
@@ -351,19 +268,29 @@ package final class RunningScenario {
         observer.changed()
     }
 
+    /// Takes the samples, and starts the steps whose conditions are true.
     func evaluate() {
         guard !isOver, hasBegun else { return }
 
         timeline.sample(at: testbed, now, changed: observer.takeChangedAgents())
         tracker?.checkLocks()
-        if now <= expiryEnd ?? .zero {
-            expiries?.sample()
-        }
+        guard !hasEnded else { return }
+
         sources.record()
-        steps.checkConditions()
-        for check in checks {
-            check.update()
+        steps.update()
+    }
+
+    /// Each update starts promtool, so the run only keeps up with the alerts if a trigger waits for them.
+    private func followAlerts() {
+        guard !hasEnded else { return }
+
+        do {
+            try alerts?.update(until: testbed.now)
+        } catch {
+            return abort(because: error.reason)
         }
+        changed()
+        after(.seconds(1)) { [unowned self] in followAlerts() }
     }
 
     func record(_ call: Request, in receiver: ReceiverLog) -> Response {
@@ -374,7 +301,9 @@ package final class RunningScenario {
     func recordStart(ofStep number: Int) {
         let action = scenario.steps[number].action
         timeline.recordStep(number, at: now)
-        updateExpiryTime()
+        if steps.times[number].starts.count == 1 {
+            defaultEnd.measureExpiry()
+        }
         if !action.isFault {
             recorder?.note(action.summary, from: "step \(number + 1)")
         }
@@ -382,13 +311,6 @@ package final class RunningScenario {
             programs?.requestsBeforeSteps = testbed.journal.exposure.requests
         }
         programs?.log.record("start", of: scenario.steps[number], number, at: testbed.now)
-    }
-
-    private func updateExpiryTime() {
-        guard hasOpenEnd, let time = agentsWithTTLs.map(testbed.state.expiryTime).max() else { return }
-
-        // The final healing is considered once a second.
-        expiryTime = max(expiryTime, time.roundedDown(to: .seconds(1)))
     }
 
     func recordEnd(ofStep number: Int) {
@@ -410,74 +332,69 @@ package final class RunningScenario {
 
     /// Keeps the run from passing.
     func recordDoubt(_ name: String, _ reason: String) {
-        invariantChecks.append(ScenarioRun.Check(name: name, verdict: .inconclusive(reason)))
+        invariantChecks.append(Check(name: name, verdict: .inconclusive(reason)))
     }
 
     func warn(_ warning: String) {
         warnings = (warnings + [warning]).unique
     }
 
-    // MARK: Healing
+    // MARK: The end
 
-    /// - Parameter isEarly: true if the remaining steps are skipped on purpose.
-    func endSteps(isEarly: Bool = false) {
-        guard stepsEndedAt == nil, !isOver else { return }
+    /// Ends the scenario at a time, unless it ends sooner.
+    func setEnd(_ time: Duration, because ending: History.Ending = .duration) {
+        guard includes(time) else { return }
 
-        evaluate()
-        updateExpiryTime()
-        stepsEndedAt = now
-        isCutShort = isEarly
-        hasHealedFaults = timeline.hasActiveFaults
-        // A job may need the final healing to finish.
-        expiryWait = hasHealedFaults && programs?.unfinishedJob != nil ? .zero : min(expiryTime, Self.maxExpiryWait)
-        if checks.contains(where: \.checksAgainAfterExpiry) {
-            expiries = ExpiryObserver(of: agentsWithTTLs, on: testbed)
-            observer.watchedData = .all
-        }
-        for (what, condition) in isEarly ? [] : steps.unstarted {
-            isIncomplete = true
-            let verdict = condition.map(steps.verdict)
-            if case .inconclusive(let reason)? = verdict {
-                recordDoubt(what, reason)
-            } else {
-                recordViolation(what, verdict?.reason, dependingOn: condition.map { sources[$0].inputs } ?? [])
+        end = time
+        self.ending = ending
+        testbed.after(max(.zero, time - now)) { [self] in changed() }
+    }
+
+    private func endIfDue() {
+        guard hasEnded, !isOver, !exchange(&isEnding, with: true) else { return }
+
+        programs?.endRules()
+        steps.checkCompletion()
+        // The scenario's faults must not outlast it for a job. Otherwise, healing must not decide a response.
+        if let problem = programs?.unfinishedJob {
+            if scenario.duration == nil, programs?.isCommandRunning != true {
+                warn("\(problem) at the end, so only its exit counts from then on; to judge the rest, set a duration")
             }
+            heal()
         }
-        for step in scenario.steps.indices
-        where scenario.steps[step].hasStages && steps.hasBegun(step) && !steps.hasEnded(step) {
-            recordDoubt("step \(step + 1)", "the scenario ended before it did")
-        }
-        healWhenDecided()
+        awaitResponses(until: now + scenario.probes.map(\.timeout).reduce(Self.responseTimeout, max))
     }
 
-    /// The time until which a delayed state can still meet `that`; nil if the scenario has an exact end.
-    var graceEnd: Duration? {
-        guard let stepsEndedAt, scenario.duration == nil || isCutShort else { return nil }
-        return hasHealedFaults ? stepsEndedAt + Expectation.recoveryTime : convergedAt ?? Window.never
+    private var hasOpenRequests: Bool {
+        clients.hasOpenRequests || programs?.probes.contains(where: \.hasOpenRound) == true
+            || tracker?.openRequests().isEmpty == false
+            || alerts?.oldestOpenScrape.map { includes($0 - startedAt) } == true
     }
 
-    /// The end of what the user's own checks may see; nil if late pages count too.
-    var historyEnd: Duration? {
-        guard let stepsEndedAt, scenario.duration != nil || hasHealedFaults else {
-            return receivers.isEmpty ? convergedAt : nil
-        }
-        return scenario.duration == nil ? max(stepsEndedAt, jobsEnd ?? stepsEndedAt) : stepsEndedAt
-    }
-
-    /// True if the faults have outlasted the steps, because an expectation was not decided yet.
-    var hasProlongedFaults: Bool { hasHealedFaults && stepsEndedAt.map { (healedAt ?? now) > $0 } == true }
-
-    /// See `ProgramSet.jobsEnd`.
-    var jobsEnd: Duration? { programs?.jobsEnd }
-
-    /// Heals the remaining faults once that can't satisfy an expectation about them any more.
-    private func healWhenDecided() {
+    private func awaitResponses(until deadline: Duration) {
         guard !isOver else { return }
-
-        evaluate()
-        if timeline.hasActiveFaults, checks.contains(where: \.delaysHealing) {
-            return testbed.after(.seconds(1)) { [self] in healWhenDecided() }
+        guard !hasOpenRequests || now > deadline else {
+            return testbed.after(.milliseconds(100)) { [self] in awaitResponses(until: deadline) }
         }
+
+        do {
+            if !resolved.alertConditions.isEmpty {
+                try alerts?.update(until: timeSoFar.upperBound)
+            }
+        } catch {
+            return abort(because: error.reason)
+        }
+
+        history = History(of: self)
+        guard !scenario.isControlRun else { return finish(with: nil) }
+
+        heal()
+        awaitJobs(since: healedAt ?? now)
+    }
+
+    /// Heals the remaining faults, unless that has been done.
+    private func heal() {
+        guard healedAt == nil else { return }
 
         // Ending a rule for a few requests would reset a connection that hangs, and hide a job's missing timeout.
         let active = timeline.faults.filter { $0.to == nil }
@@ -491,15 +408,11 @@ package final class RunningScenario {
             )
         }
 
-        for check in checks where hasHealedFaults {
-            check.willHeal()
-        }
         healedAt = now
         kept.isEmpty ? actions.healAll() : actions.undoAll(except: kept)
-        testbed.after(timing.coolDownTime) { [self, now] in awaitJobs(since: now) }
     }
 
-    // MARK: Ending
+    // MARK: After the end
 
     /// Waits until the command and all other jobs have exited.
     private func awaitJobs(since start: Duration, isFirst: Bool = true) {
@@ -508,7 +421,7 @@ package final class RunningScenario {
             if timeline.hasActiveFaults {
                 actions.healAll()
             }
-            return awaitConvergence(since: max(start, jobsEnd ?? start))
+            return awaitConvergence(until: now + scenario.convergenceTimeout)
         }
 
         let limit = GoDuration.format(scenario.convergenceTimeout)
@@ -516,47 +429,38 @@ package final class RunningScenario {
         let hasTimeLimit = !isCommand || scenario.command?.hasTimeLimit == true
         if isCommand, hasTimeLimit, isFirst {
             programs?.context.notify(
-                "The scenario has run all its steps, and waits for the command to exit. It sends SIGTERM after "
-                    + "\(limit) (convergence_timeout). A service in a program block needs no such wait."
+                "The scenario has ended, and waits for the command to exit. It sends SIGTERM after \(limit) "
+                    + "(convergence_timeout). A service in a program block needs no such wait."
             )
         }
         guard hasTimeLimit, now >= start + scenario.convergenceTimeout else {
             return testbed.after(.seconds(1)) { [self] in awaitJobs(since: start, isFirst: false) }
         }
-        guard isCommand else { return end(with: (.notConverged, problem)) }
+        guard isCommand else {
+            let outcome = LimitLog(self).outcome(.failed(problem), at: now, dependingOn: .programs)
+            let verdict = outcome.judgement.verdict
+            return finish(with: (verdict.isFailure ? .notConverged : .aborted, verdict.reason))
+        }
 
         recordDoubt(
             "the exit status",
             "the command was stopped after \(limit), so its result is unknown. Declare a service in a program block "
                 + "of the scenario. For long tests, increase convergence_timeout"
         )
-        stop(by: now)
+        stopClients(by: now)
     }
 
-    /// Waits until the cluster has converged, and the expectations are decided.
-    ///
-    /// - Parameter lastProblem: the latest time at which the cluster had not converged.
-    private func awaitConvergence(since start: Duration, lastProblem: Duration? = nil) {
+    private func awaitConvergence(until deadline: Duration) {
         guard !isOver else { return }
 
-        evaluate()
         let problem = testbed.state.convergenceProblem
-        let lastProblem = problem == nil ? lastProblem ?? healedAt ?? start : now
-        // A program can only recover once its agent has.
-        let isCoolingDown = scenario.declaresPrograms && now < lastProblem + timing.coolDownTime
-        let deadline = start + scenario.convergenceTimeout
-        if problem == nil && !isCoolingDown || now >= deadline {
-            convergedAt = convergedAt ?? now
-        }
-
-        let isWaiting = convergedAt == nil || problem != nil && now < deadline || actions.runningCommands > 0
-        if isWaiting || checks.contains(where: \.delaysEnd) {
-            return testbed.after(.seconds(1)) { [self] in awaitConvergence(since: start, lastProblem: lastProblem) }
+        if problem != nil && now < deadline || actions.runningCommands > 0 {
+            return testbed.after(.seconds(1)) { [self] in awaitConvergence(until: deadline) }
         }
         if let problem {
-            return end(with: (.notConverged, problem + adviceForStoppedAgent))
+            return finish(with: (.notConverged, problem + adviceForStoppedAgent))
         }
-        stop(by: deadline)
+        stopClients(by: deadline)
     }
 
     /// The final healing only restarts the agents that a fault has stopped.
@@ -573,9 +477,10 @@ package final class RunningScenario {
             #"; if a request or a command has stopped \#(name), use leave = "\#(name)", which the final healing undoes"#
     }
 
-    /// Stops the clients and the probes, and checks the invariants.
-    private func stop(by deadline: Duration) {
-        judge()
+    /// Stops the clients, and checks the invariants.
+    private func stopClients(by deadline: Duration) {
+        evaluate()
+        isOver = true
         // Unlike the simulated clients, programs keep writing.
         guard !scenario.declaresPrograms, programs?.isCommandRunning != true else {
             return readBack(kvHistory.keys.sorted()[...])
@@ -583,23 +488,11 @@ package final class RunningScenario {
         awaitEqualState(until: max(now, deadline) + .seconds(10))
     }
 
-    /// Ends the recording, and judges the expectations that have a series.
-    private func judge() {
-        guard !isOver else { return }
-
-        evaluate()
-        guard !exchange(&isOver, with: true) else { return }
-
-        startClock()
-        let limits = LimitLog(self)
-        judgements = checks.map { hasBegun ? $0.conclude(with: limits) ?? .undecided : .undecided }
-    }
-
     /// Waits until all servers have the same data, now that the clients have stopped writing.
     private func awaitEqualState(until deadline: Duration) {
         guard let difference = testbed.state.difference else { return readBack(kvHistory.keys.sorted()[...]) }
         if now > deadline {
-            return end(with: (.notConverged, difference))
+            return finish(with: (.notConverged, difference))
         }
         testbed.after(.milliseconds(100)) { [self] in awaitEqualState(until: deadline) }
     }
@@ -608,12 +501,12 @@ package final class RunningScenario {
     private func readBack(_ keys: ArraySlice<KVHistoryRecorder.Key>) {
         guard let key = keys.first else { return conclude() }
 
-        let operation = kvHistory.begin(nil, key.name, in: key.datacenter, by: -1, at: now)
+        let operation = kvHistory.begin(nil, key.name, in: key.datacenter, by: -1, at: elapsed)
         actions.send(
             "GET",
             Client.path(of: key.name) + "?consistent&raw&dc=" + key.datacenter
         ) { [self] response in
-            kvHistory.end(operation, response, at: now)
+            kvHistory.end(operation, response, at: elapsed)
             readBack(keys.dropFirst())
         }
     }
@@ -621,101 +514,70 @@ package final class RunningScenario {
     private func conclude() {
         switch kvHistory.check() {
         case .failed(let violation)?: recordViolation("lost write or stale read", violation)
-        case let verdict?: invariantChecks.append(ScenarioRun.Check(name: "no lost write", verdict: verdict))
+        case let verdict?: invariantChecks.append(Check(name: "no lost write", verdict: verdict))
         case nil: break
         }
-        decideOnPrograms(judgements.indices)
+        runChecks(scenario.expectations.indices)
     }
 
-    private func decideOnPrograms(_ expectations: Range<Int>) {
+    /// Runs the commands among these expectations, one after the other.
+    private func runChecks(_ expectations: Range<Int>) {
         guard let programs, let index = expectations.first else { return inspectPrometheus() }
+        guard case .command(let command) = scenario.expectations[index].assertion else {
+            return runChecks(expectations.dropFirst())
+        }
 
-        programs.decide(scenario.expectations[index].assertion) { [self] judgement in
-            if let judgement {
-                judgements[index] = LimitLog(self).qualify(judgement, dependingOn: [.programs, .healthChecks])
-            }
-            decideOnPrograms(expectations.dropFirst())
+        programs.check(with: command) { [self] verdict in
+            let outcome = LimitLog(self).outcome(verdict, at: end ?? now, dependingOn: [.programs, .healthChecks])
+            history?.observations[index] = .outcome(outcome)
+            runChecks(expectations.dropFirst())
         }
     }
 
     private func inspectPrometheus() {
-        guard let inspector = scenario.prometheusInspector, !scenario.isControlRun,
-            let server = PrometheusServer(in: self)
-        else { return end(with: nil) }
-
-        inspector.summarize(server) { [self] summary in
-            realAlerts = summary
-            for (index, check) in checks.enumerated() {
-                judgements[index].apply(check.gapsOfRealAlerts)
-            }
-            for (_, encounter) in summary?.unsimulatedAlerts ?? [] {
-                warn(encounter.text)
-            }
-            end(with: nil)
+        guard let inspector = scenario.prometheusInspector, let server = PrometheusServer(in: self) else {
+            return finish(with: nil)
         }
-    }
-
-    var alertSummary: AlertSummary? {
-        hasBegun ? alerts?.evaluator.summary(countingFrom: startedAt) ?? realAlerts : nil
+        inspector.summarize(server) { [self] in finish(with: nil, realAlerts: $0) }
     }
 
     /// Ends the run without a verdict, unless it has ended.
     package func abort(because reason: String) {
-        end(with: (.aborted, reason))
+        finish(with: (.aborted, reason))
     }
 
-    /// Turns the failures without a series into doubts if a limit can have caused them, and warns of all other limits.
-    private func applyLimits(to problem: ScenarioRun.Ending?) -> ScenarioRun.Ending? {
-        let limits = LimitLog(self)
-        withdrawnTimes = judgements.compactMap(\.withdrawnAt)
-        for (violation, inputs) in findings.takeAll() {
-            let details = violation.text.dropFirst(violation.what.count + 2)
-            let failure = Judgement(.failed(details.isEmpty ? "it failed" : String(details)), at: violation.at)
-            let verdict = limits.qualify(failure, dependingOn: inputs).verdict
-            if verdict.isFailure {
-                findings.append((violation, inputs))
-            } else {
-                recordDoubt(violation.what, verdict.reason)
-                withdrawnTimes.append(violation.at)
-            }
-        }
-
-        var problem = problem
-        if let job = programs?.unfinishedJob, problem?.reason == job {
-            let verdict = limits.qualify(Judgement(.failed(job), at: now), dependingOn: .programs).verdict
-            problem = (verdict.isFailure ? .notConverged : .aborted, verdict.reason)
-        }
-
-        let reasons = judgements.map(\.verdict.reason) + invariantChecks.map(\.verdict.reason) + [problem?.reason ?? ""]
-        warnings += limits.encounters.map(\.text).filter { text in !reasons.contains { $0.contains(text) } }.unique
-        return problem
-    }
-
-    private func end(with problem: ScenarioRun.Ending?) {
+    private func finish(with problem: FinishedRun.Problem?, realAlerts: AlertSummary? = nil) {
         guard let finish = finish.take() else { return }
 
-        judge()
+        var history = history ?? historyOfAbort()
+        isOver = true
         observer.onChange = {}
-        warnings += judgements.flatMap(\.warnings) + (programs?.warnings ?? [])
-        warnings += alertDelay.warnings
-        if let warning = alertDelay.warningOfFailure,
-            problem != nil || !findings.isEmpty || !judgements.allSatisfy(\.verdict.isPass)
-        {
-            warn(warning)
-        }
-        if let conflict = catalogConflict(), !judgements.contains(where: { $0.remark == conflict }) {
-            warn(conflict)
+        if let realAlerts {
+            history.addGaps(of: realAlerts, in: self)
         }
         if faultFilter == nil {
             faultLog.gaps.forEach { recordDoubt("the faults", $0) }
         }
-
-        let problem = applyLimits(to: problem)
         if let violation = timeline.safetyViolation {
             recordViolation("election safety violated", violation)
         }
 
-        finish(ScenarioRun(self, problem))
+        finish(FinishedRun(self, history, problem, realAlerts: realAlerts))
         programs?.stop()
+    }
+
+    /// Ends the scenario now. The history only has what the run has observed so far.
+    private func historyOfAbort() -> History {
+        programs?.endRules()
+        guard hasBegun else {
+            startedAt = testbed.now
+            recorder?.origin = startedAt
+            end = .zero
+            return History(end: .zero, ending: .abort, steps: steps.times)
+        }
+
+        end = min(end ?? now, now)
+        ending = .abort
+        return History(of: self)
     }
 }

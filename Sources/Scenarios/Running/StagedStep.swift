@@ -59,9 +59,10 @@ final class StagedStep {
         }
     }
 
-    private var isCancelled: Bool { run.stepsEndedAt != nil || run.steps.hasEnded(number) }
+    private var isCancelled: Bool { run.hasEnded || run.steps.hasEnded(number) }
 
     private func perform(_ stages: ArraySlice<Stage>) {
+        guard stages.isEmpty || !run.hasEnded else { return }
         guard let stage = stages.first, !isCancelled else { return done(nil) }
 
         let next = { [self] in perform(stages.dropFirst()) }

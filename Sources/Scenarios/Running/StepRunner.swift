@@ -10,14 +10,18 @@ final class StepRunner {
 
     /// True if a search or the user has chosen the random faults of a step.
     private(set) var hasChosenFaults = false
+    /// True once the timers run.
+    private(set) var haveBegun = false
+    /// The times of each step before the scenario's end.
+    private(set) var times: [History.Step]
     /// If set, receives the steps that can't be executed, and the run continues without them.
     var onFailure: ((_ step: Int, _ errorMessage: String) -> Void)?
 
     private unowned let run: RunningScenario
     private let resolved: ResolvedScenario
     private var progress: [Progress]
-    /// The steps whose action has taken effect.
-    private var begun: Set<Int> = []
+    /// The named steps that have begun, and still have an effect.
+    private var active: [Int] = []
     /// The steps that were healed since their latest repetition.
     private var healed: Set<Int> = []
     /// The number of elections before each step that has run.
@@ -34,20 +38,13 @@ final class StepRunner {
         self.run = run
         resolved = run.resolved
         progress = resolved.scenario.steps.map { _ in .waiting }
-    }
-
-    func isFinished(_ step: Int) -> Bool {
-        progress[step] == .finished
-    }
-
-    func hasBegun(_ step: Int) -> Bool {
-        begun.contains(step)
+        times = resolved.scenario.steps.map { _ in History.Step() }
     }
 
     /// Returns true if a step that has begun has no effect any more. A fault without `for` outlasts its step.
     func hasEnded(_ step: Int) -> Bool {
-        guard !healed.contains(step), run.healedAt == nil else { return true }
-        return isFinished(step)
+        guard !healed.contains(step) else { return true }
+        return progress[step] == .finished
             && !run.timeline.faults.contains { fault in
                 fault.step == step && fault.to == nil && fault.state.map { run.testbed.state.isActive($0.id) } ?? true
             }
@@ -62,6 +59,7 @@ final class StepRunner {
 
     /// Starts the timers. Call it when the scenario's clock starts.
     func begin() {
+        haveBegun = true
         for case (let step, .at(let time)) in resolved.triggers.enumerated() {
             run.after(time) { [self] in start(step: step) }
         }
@@ -69,13 +67,16 @@ final class StepRunner {
             run.after(time) { [self] in start(load: load) }
         }
 
-        if let duration = scenario.duration {
-            run.after(duration) { [self] in run.endSteps() }
-        }
         finishIfAllStepsRan()
     }
 
-    func checkConditions() {
+    /// Call it after each change during the scenario.
+    func update() {
+        active.removeAll { step in
+            times[step].ended = hasEnded(step) ? run.now : nil
+            return times[step].ended != nil
+        }
+
         for step in progress.indices {
             if let condition = condition(for: step), isTriggered(condition, after: step - 1) {
                 start(step: step)
@@ -89,10 +90,10 @@ final class StepRunner {
         }
     }
 
-    /// Returns the condition that a step is waiting for. It only applies once the previous step has started.
+    /// Returns the condition that a step is waiting for. It only applies from the previous step's first action on.
     private func condition(for step: Int) -> Condition? {
         guard progress[step] == .waiting,
-            step == 0 || progress[step - 1] != .waiting,
+            step == 0 || !times[step - 1].starts.isEmpty,
             case .when(let condition) = resolved.triggers[step]
         else {
             return nil
@@ -103,20 +104,18 @@ final class StepRunner {
 
     /// Returns true if a trigger's condition is met. `leader elected` requires an election since the previous step, or
     /// since the run started. The old leader does not count.
-    func isTriggered(_ condition: Condition, after step: Int? = nil) -> Bool {
-        guard run.sources[condition].isAvailable,
-            condition.threshold.holds(for: run.sources.latestSample(of: condition))
-        else { return false }
+    private func isTriggered(_ condition: Condition, after step: Int? = nil) -> Bool {
+        guard condition.threshold.holds(for: run.sources[condition].latest) else { return false }
         guard condition.needsLeader else { return true }
-        return run.timeline.elections > (step.map { electionsBefore[$0] ?? -1 } ?? 0)
+        return run.timeline.elections.count > (step.map { electionsBefore[$0] ?? -1 } ?? 0)
     }
 
     func start(load: Int) {
-        guard run.stepsEndedAt == nil, run.timeline.loads[load] == nil else { return }
+        guard !run.hasEnded, run.timeline.loads[load] == nil else { return }
 
         run.timeline.loads[load] = run.now
         run.clients.start(load: load)
-        guard !run.isWarmingUp else { return }
+        guard run.hasBegun else { return }
 
         run.changed()
         run.after(run.timing.warmUpTime) { [self] in run.changed() }
@@ -124,20 +123,22 @@ final class StepRunner {
     }
 
     private func start(step: Int) {
-        guard run.stepsEndedAt == nil, progress[step] == .waiting else { return }
+        guard !run.hasEnded, progress[step] == .waiting else { return }
 
         progress[step] = .running
-        run.after(scenario.steps[step].wait) { [self] in perform(step, times: scenario.steps[step].times) }
+        run.after(scenario.steps[step].wait) { [self] in perform(step, repetitions: scenario.steps[step].times) }
     }
 
     // MARK: Performing steps
 
-    private func perform(_ number: Int, times: Int) {
-        guard run.stepsEndedAt == nil, !run.isOver else { return }
+    private func perform(_ number: Int, repetitions: Int) {
+        guard !run.hasEnded else { return }
 
         let step = scenario.steps[number]
+        times[number].starts.append(run.now)
         run.recordStart(ofStep: number)
-        electionsBefore[number] = electionsBefore[number] ?? run.timeline.elections
+        run.changed()
+        electionsBefore[number] = electionsBefore[number] ?? run.timeline.elections.count
         healed.remove(number)
         run.actions.onHeal(of: number) { [unowned self] in healed.insert(number) }
         if !step.action.isFault || step.action.isRandomFaults || scenario.receiver(crashedBy: step.action) != nil {
@@ -146,13 +147,14 @@ final class StepRunner {
 
         perform(step, at: .step(number)) { [self] errorMessage in
             if let errorMessage {
+                guard !run.hasEnded else { return }
                 guard let onFailure else { return run.abort(because: "step \(number + 1): \(errorMessage)") }
                 onFailure(number, errorMessage)
                 return end(of: number)
             }
 
-            if times > 1 {
-                run.after(step.every) { [self] in perform(number, times: times - 1) }
+            if repetitions > 1 {
+                run.after(step.every) { [self] in perform(number, repetitions: repetitions - 1) }
             } else {
                 run.after(step.hasStages ? .zero : step.duration ?? .zero) { [self] in end(of: number) }
             }
@@ -161,13 +163,17 @@ final class StepRunner {
     }
 
     private func recordEffect(of step: Int) {
-        if begun.insert(step).inserted, !scenario.steps[step].name.isEmpty {
+        guard times[step].began == nil else { return }
+
+        times[step].began = run.now
+        if !scenario.steps[step].name.isEmpty {
+            active.append(step)
             run.changed()
         }
     }
 
     /// Performs an action, unless it is a fault that this run leaves out.
-    func perform(_ step: Step, at position: FaultFilter.Position, done: @escaping ActionRunner.Completion) {
+    func perform(_ step: Step, at position: ActionPosition, done: @escaping ActionRunner.Completion) {
         if let number = position.step, case .fault(let fault) = step.action,
             let drawn = schedules[number]?.removeFirst()
         {
@@ -219,7 +225,10 @@ final class StepRunner {
     // MARK: Ending
 
     private func end(of step: Int) {
+        guard run.now <= (run.end ?? run.now) else { return }
+
         progress[step] = .finished
+        times[step].finished = run.now
         run.recordEnd(ofStep: step)
         for case (let next, .afterStep(step)) in resolved.triggers.enumerated() {
             start(step: next)
@@ -238,101 +247,70 @@ final class StepRunner {
         let steps = progress.indices.filter { progress[$0] != .finished }
         let loads = resolved.starts.indices.filter { run.timeline.loads[$0] == nil }
         if steps.isEmpty, loads.isEmpty {
-            let endOfSetup = scenario.given.compactMap(\.duration).max() ?? .zero
-            let deadline = run.now + Self.conditionTimeout
-            return wait(while: \.isDeploying, until: deadline) { [self] in
-                run.after(max(.zero, endOfSetup - run.now) + run.timing.coolDownTime) { [self] in
-                    endAfterSlowStarts(until: deadline)
-                }
-            }
+            return run.defaultEnd.stepsHaveFinished()
         }
 
         // Only a condition can block the remaining steps forever.
         guard !progress.contains(.running) else { return }
 
         if let step = steps.first(where: { condition(for: $0) != nil }) {
-            run.after(Self.conditionTimeout) { [self] in
-                if progress[step] == .waiting {
-                    run.endSteps()
-                }
-            }
-        } else if steps.isEmpty,
-            let load = loads.first(where: { resolved.starts[$0]?.condition != nil })
-        {
-            run.after(Self.conditionTimeout) { [self] in
-                if run.timeline.loads[load] == nil {
-                    run.endSteps()
-                }
-            }
+            endAfterTimeout { [self] in progress[step] == .waiting }
+        } else if steps.isEmpty, let load = loads.first(where: { resolved.starts[$0]?.condition != nil }) {
+            endAfterTimeout { [self] in run.timeline.loads[load] == nil }
         }
     }
 
-    /// A deployment outlasts its step.
-    private var isDeploying: Bool {
-        run.timeline.faults.contains { span in
-            if case .deploy? = span.state?.fault { span.to == nil } else { false }
-        }
-    }
-
-    private var hasStartingInstance: Bool { run.testbed.state.hasStartingInstance }
-
-    /// Waits for simulated instances, or ends the steps at the deadline, because a fault can block them forever.
-    private func wait(
-        while isBusy: KeyPath<StepRunner, Bool>,
-        until deadline: Duration,
-        then resume: @escaping () -> Void
-    ) {
-        guard self[keyPath: isBusy] else { return resume() }
-        guard run.now >= deadline else {
-            return run.after(.seconds(1)) { [self] in wait(while: isBusy, until: deadline, then: resume) }
-        }
-
-        let reason = "instances were still being deployed or starting after ten minutes; set a duration"
-        // That time would make any percentage look good.
-        if resolved.conditions.contains(where: { run.sources[$0.condition].series.statistic?.neverFalls == false }) {
-            run.recordDoubt("the end", reason)
-        } else {
-            run.warn(reason)
-        }
-        run.endSteps()
-    }
-
-    /// The aftermath of a restart includes the start of the instance or the program.
-    private func endAfterSlowStarts(until deadline: Duration) {
-        guard !hasStartingInstance else {
-            return wait(while: \.hasStartingInstance, until: deadline) { [self] in
-                run.after(run.timing.coolDownTime) { [self] in endAfterSlowStarts(until: deadline) }
+    private func endAfterTimeout(if isStillWaiting: @escaping () -> Bool) {
+        let end = (run.now + Self.conditionTimeout).roundedDown(to: DefaultEnd.precision)
+        // An end must be known before it comes.
+        run.after(end - run.now - .nanoseconds(1)) { [self] in
+            if isStillWaiting() {
+                run.setEnd(end)
             }
         }
-        guard let end = run.programs?.endOfSlowStarts, end + run.timing.coolDownTime > run.testbed.now else {
-            return run.endSteps()
+    }
+
+    /// Reports the steps and loads that have not started, and the stages that have not run. Call it at the end.
+    func checkCompletion() {
+        for step in progress.indices where scenario.steps[step].hasStages {
+            if times[step].began != nil, !healed.contains(step), progress[step] != .finished {
+                run.recordDoubt("step \(step + 1)", "the scenario ended before it did")
+            }
         }
-        run.after(end + run.timing.coolDownTime - run.testbed.now) { [self] in run.endSteps() }
+        guard run.ending != .commandExit else { return }
+
+        for step in progress.indices where progress[step] == .waiting {
+            reportMissing("step \(step + 1) never ran", after: condition(for: step))
+        }
+        for load in resolved.starts.indices where run.timeline.loads[load] == nil {
+            reportMissing("\(scenario.loads[load].name) never started", after: resolved.starts[load]?.condition)
+        }
     }
 
-    /// The steps and loads that have not started, each with the condition that it has waited for.
-    var unstarted: [(what: String, condition: Condition?)] {
-        let steps = progress.indices.filter { progress[$0] == .waiting }
-        let loads = resolved.starts.indices.filter { run.timeline.loads[$0] == nil }
-        return steps.map { ("step \($0 + 1) never ran", condition(for: $0)) }
-            + loads.map { ("\(scenario.loads[$0].name) never started", resolved.starts[$0]?.condition) }
-    }
+    /// - Parameter condition: the trigger that has not come. A gap can have hidden the page that it has waited for.
+    private func reportMissing(_ what: String, after condition: Condition?) {
+        run.isIncomplete = true
+        let end = run.end ?? run.now
+        guard let condition else { return run.recordViolation(what, at: end) }
 
-    /// Judges a trigger that has not come. A gap can have hidden the page or the alert that it has waited for.
-    func verdict(ofUnmet condition: Condition) -> Verdict {
-        let mayHavePassed = !condition.isCumulative && !condition.measure.isAboutPages
-        let advice = mayHavePassed ? run.alertDelay.adviceForUnmetTrigger : ""
-        var judgement = Judgement(.failed(explain(condition) + advice), at: run.now)
+        let source = run.sources[condition]
         let expectation = Expectation(mode: .end, threshold: condition.threshold)
-        if let source = run.sources[condition] as? any PagingSource, !expectation.acceptsZero {
-            judgement.results.insert(.failureOfLowerLimit)
-            judgement.apply(source.gaps(for: expectation, in: Window(start: .zero)))
+        var failure = Judgement(.failed(explain(condition)), at: end)
+        if source is any PagingSource, !expectation.acceptsZero {
+            let window = Window(start: .zero, end: end, countsFrom: .zero, scenarioEnd: end)
+            failure.results.insert(.failureOfLowerLimit)
+            failure.apply(source.gaps(for: expectation, in: window))
         }
-        return judgement.verdict
+
+        if failure.verdict.isFailure {
+            run.recordViolation(what, failure.verdict.reason, at: end, dependingOn: source.inputs)
+        } else {
+            run.recordDoubt(what, failure.verdict.reason)
+        }
     }
 
     private func explain(_ condition: Condition) -> String {
-        let sample = run.sources.latestSample(of: condition)
+        let sample = run.sources[condition].latest
         if condition.needsLeader, condition.threshold.holds(for: sample) {
             return "\(condition.text) requires an election, but none took place"
         }

@@ -46,7 +46,10 @@ struct Timeline {
     private static let maxWatchEvents = 10_000
     /// The leader of each datacenter and term.
     private var leaders: [String: [UInt64: Int]] = [:]
-    private var electionCounts: [String: Int] = [:]
+    /// The datacenters whose first leader is known.
+    private var datacentersWithLeader: Set<String> = []
+    /// The elections since the scenario's start, in order.
+    private(set) var elections: [(datacenter: String, at: Duration)] = []
     /// A description of two leaders in the same term; nil if that never happened.
     private(set) var safetyViolation: String?
     /// With more agents than this, the timeline samples each agent's server only twice a second.
@@ -83,21 +86,15 @@ struct Timeline {
             if let other = leaders[datacenter]?[term], other != agent {
                 safetyViolation = "\(agents[other].name) and \(agents[agent].name) were both leader in term \(term)"
             }
-            if leaders[datacenter]?[term] == nil {
-                electionCounts[datacenter, default: -1] += 1
+            if leaders[datacenter]?[term] == nil, !datacentersWithLeader.insert(datacenter).inserted {
+                elections.append((datacenter, now))
             }
 
             leaders[datacenter, default: [:]][term] = agent
         }
     }
 
-    /// Returns the number of elections since the run started.
-    func elections(in datacenter: String) -> Int {
-        electionCounts[datacenter] ?? 0
-    }
-
     var hasActiveFaults: Bool { faults.contains { $0.to == nil } }
-    var elections: Int { electionCounts.values.reduce(0, +) }
 
     /// Discards the known leaders, because terms are about to restart.
     mutating func forgetLeaders() {

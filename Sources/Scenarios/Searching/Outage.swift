@@ -107,21 +107,16 @@ package struct Outage: Sendable {
 
     var changesTokens: Bool { if case .token = event { true } else { false } }
 
-    /// Returns the time at which the outages begin. The simulated Prometheus has a healthy period of its own.
-    static func start(for monitor: Scenario) -> Duration {
-        monitor.receivers.isEmpty ? .seconds(5) : .seconds(60)
-    }
-
     /// Returns the scenario in which the outage hits a monitor.
     ///
     /// - Parameter monitor: the result of `Scenario.preparedForOutages`.
     func scenario(
         for monitor: Scenario,
         hitting targets: Targets,
+        at start: Duration,
         deadline: Duration
     ) throws(FakeConsulError) -> Scenario {
         var scenario = monitor
-        let start = Self.start(for: monitor)
         switch event {
         case .steps(let lines):
             let text = lines(targets).map { "step { \($0) }\n" }.joined()

@@ -24,8 +24,8 @@ package struct OutageTest: Sendable {
     package let rows: [Row]
     let deadline: Duration
     let targets: Outage.Targets
-    /// The time at which each outage has begun.
-    let start: Duration
+    /// The time for which the monitor has run before each outage, at least.
+    let warmUp: Duration
     /// True to report inconclusive outages to JUnit as skipped, and not as errors.
     package var allowsInconclusive = false
 
@@ -36,6 +36,8 @@ package struct OutageTest: Sendable {
         package var seeds: ClosedRange<UInt64>?
         /// The time within which a page is due.
         package var deadline = Duration.seconds(120)
+        /// The time before each outage; nil for one that suits the kind of monitor.
+        package var warmUp: Duration?
         /// The time after which the monitor's slowest rule has paged, if that is known.
         package var longestWait = Duration.zero
         /// The time between two of its scrapes.
@@ -44,32 +46,40 @@ package struct OutageTest: Sendable {
         package init() {}
     }
 
+    /// The error for a run that has ended without a verdict.
+    package struct AbortedRun: Error {
+        package let run: ScenarioRun
+    }
+
     private typealias Job = (row: Int, seed: UInt64, deadline: Duration)
 
     /// A page that has not come this long after its deadline counts as missing, unless a rule waits longer.
     private static let lateness = Duration.seconds(480)
+    /// The time for which Alertmanager can hold back an alert whose group has already sent a message.
+    private static let groupInterval = Duration.seconds(300)
     private static let furtherSeeds: ClosedRange<UInt64> = 5...16
 
     /// Performs all runs.
     ///
     /// - Parameter monitor: the result of `Scenario.preparedForOutages`, with its rules.
-    /// - Throws: `FakeConsulError` if a run could not be performed.
+    /// - Throws: `FakeConsulError` if a run could not be performed, or `AbortedRun`.
     package init(
         _ monitor: Scenario,
         _ options: Options,
         with runner: ScenarioRunner,
         progress: @escaping @Sendable (Int) -> Void
-    ) throws(FakeConsulError) {
+    ) throws {
         let (outages, deadline, targets) = (options.outages, options.deadline, try Outage.targets(in: monitor))
+        let warmUp = options.warmUp ?? monitor.defaultWarmUp
         func perform(
             _ jobs: [Job],
             progress: @escaping @Sendable (Int) -> Void = { _ in }
-        ) throws(FakeConsulError) -> [ScenarioRun] {
-            try Parallel.map(jobs, bytesEach: monitor.minimumMemory, progress: progress) {
-                job throws(FakeConsulError) in
+        ) throws -> [ScenarioRun] {
+            try Parallel.map(jobs, bytesEach: monitor.minimumMemory, progress: progress) { job in
                 try outages[job.row].run(
                     monitor,
                     hitting: targets,
+                    at: warmUp + monitor.outageDelay(seed: job.seed),
                     deadline: job.deadline,
                     seed: job.seed,
                     with: runner
@@ -96,7 +106,7 @@ package struct OutageTest: Sendable {
         var rows = makeRows()
         let missed = rows.indices.filter { outages[$0].isPageDue && rows[$0].shown.checks[0].verdict.isFailure }
         // Only a run knows the rules of a real Prometheus.
-        let ofPrograms = monitor.runsPrometheus ? rows[0].shown.pageChecks.first?.pagingTime : nil
+        let ofPrograms = rows[0].shown.record.alerts.map { $0.longestFor + Self.groupInterval }
         let longestWait = max(deadline + Self.lateness, options.longestWait, ofPrograms ?? .zero)
         for (row, run) in zip(missed, try perform(missed.map { ($0, rows[$0].shown.seed, longestWait) })) {
             if run.checks[0].verdict.isPass, run.checks[0].longest <= deadline {
@@ -108,7 +118,21 @@ package struct OutageTest: Sendable {
         self.rows = rows
         self.deadline = deadline
         self.targets = targets
-        start = Outage.start(for: monitor)
+        self.warmUp = warmUp
+    }
+}
+
+extension Scenario {
+    /// A program can look back, or behave differently while it starts. Rule files get a computed past instead.
+    fileprivate var defaultWarmUp: Duration {
+        guard !receivers.isEmpty else { return .seconds(5) }
+        return declaresPrograms ? .seconds(900) : .seconds(60)
+    }
+
+    /// Returns a delay that moves an outage to another moment between two scrapes, for intervals of up to a minute.
+    fileprivate func outageDelay(seed: UInt64) -> Duration {
+        let spread: Duration = declaresPrograms && !receivers.isEmpty ? .seconds(75) : .zero
+        return (spread * Self.scrapePhase(of: seed)).roundedDown(to: .milliseconds(1))
     }
 }
 
@@ -116,22 +140,25 @@ extension Outage {
     fileprivate func run(
         _ monitor: Scenario,
         hitting targets: Targets,
+        at start: Duration,
         deadline: Duration,
         seed: UInt64,
         with runner: ScenarioRunner
-    ) throws(FakeConsulError) -> ScenarioRun {
-        var run: ScenarioRun
+    ) throws -> ScenarioRun {
+        var run: FinishedRun
         do throws(FakeConsulError) {
-            run = try runner.run(scenario(for: monitor, hitting: targets, deadline: deadline), RunSettings(seed: seed))
+            let scenario = try scenario(for: monitor, hitting: targets, at: start, deadline: deadline)
+            run = try runner.record(scenario, RunSettings(seed: seed))
         } catch {
             throw FakeConsulError("\(error). If \(name) doesn't apply to your cluster, pass -skip \(name)")
         }
-        guard !run.isAborted else { throw FakeConsulError(run.description) }
 
         if changesTokens {
-            run.checkToken(of: monitor, before: Self.start(for: monitor))
+            run.history.add(run.gapsOfToken(of: monitor, before: start), to: 0)
         }
-        return run
+        let result = ScenarioRun(run)
+        guard !result.isAborted else { throw OutageTest.AbortedRun(run: result) }
+        return result
     }
 }
 
@@ -144,13 +171,15 @@ extension ScenarioRun {
         run.checks[0].apply([Gap(.failure, LimitEncounter(.sharedFiles, text))])
         return run
     }
+}
 
-    /// Withdraws the failure of an outage that may have missed the monitor's real token.
-    fileprivate mutating func checkToken(of monitor: Scenario, before start: Duration) {
+extension FinishedRun {
+    /// An outage may have missed the monitor's real token.
+    fileprivate func gapsOfToken(of monitor: Scenario, before start: Duration) -> [Gap] {
         let wasDenied = code?.requests.contains { $0.at < start && $0.response?.status == 403 } == true
-        guard wasDenied || monitor.hidesMonitorToken, checks[0].verdict.isFailure else { return }
+        guard wasDenied || monitor.hidesMonitorToken else { return [] }
 
         let problem = wasDenied ? "the monitor was denied before the outage" : "the monitor's token is unknown"
-        checks[0].apply([Gap(.failure, problem + "; set its program's token to the one in its own files")])
+        return [Gap(.failure, problem + "; set its program's token to the one in its own files")]
     }
 }

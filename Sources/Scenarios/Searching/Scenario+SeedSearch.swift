@@ -137,8 +137,8 @@ extension ScenarioRun {
             lacksData: lacksData,
             failure: failures.first.map { (identity: firstFailure, message: $0) },
             after: violations.first?.at ?? duration,
-            faults: faults,
-            exposure: exposure,
+            faults: record.faults,
+            exposure: record.exposure,
             // No two runs of a process have the same trace, and ten reruns to confirm that would take too long.
             traceHash: code == nil ? traceHash : nil
         )

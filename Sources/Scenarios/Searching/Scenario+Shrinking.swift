@@ -3,10 +3,11 @@
 import FakeConsul
 
 extension Scenario {
-    /// Returns the smallest scenario found that fails in the same way with this seed. The result has that `seed`.
+    /// Returns the smallest scenario found that fails in the same way with this seed. The result has that `seed`,
+    /// and the end of the original run as its `duration`.
     ///
     /// It replaces random faults with plain steps. Then it removes steps, clients and expectations, and halves numbers
-    /// and durations, as long as the first failure stays the same.
+    /// and times, as long as the first failure stays the same.
     ///
     /// - Parameter progress: called after each attempt with the number of attempts so far.
     /// - Throws: `FakeConsulError` if the scenario can't run.
@@ -39,6 +40,7 @@ extension Scenario {
         }
 
         best.seed = seed
+        best.duration = max(first.duration, Self.durationRange.lowerBound)
         let simplifications =
             programs.isEmpty && receivers.isEmpty && !usesAlerts
             ? Simplification.all : Simplification.withCodeUnderTest(needsSteps: best.needsSteps(toMeet: goal))
@@ -116,7 +118,6 @@ private struct Simplification: Sendable {
         removingElements(of: "expect"),
         removingElements(of: "step"),
         removingElements(of: "load"),
-        Simplification(applies: { path, _ in path == ["duration"] }),
         // Without `for`, a fault would never end. Without `only` or `to`, it would affect more traffic.
         Simplification(applies: { path, _ in isInStepOrLoad(path) && !["for", "only", "to"].contains(path.last) }),
         Simplification(applies: { isInStepOrLoad($0) && $0.last != "seed" && $1.half != nil }, edit: { $0.half }),

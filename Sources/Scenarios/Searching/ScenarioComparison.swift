@@ -7,37 +7,23 @@ package struct ScenarioComparison: Sendable {
     /// True to report inconclusive rows to JUnit as skipped, and not as errors.
     package var allowsInconclusive = false
 
-    private let title: String
+    let title: String
     /// The fields that differ.
-    private let names: [String]
+    let names: [String]
     /// The measured quantities.
-    private let columns: [(title: String, unit: Unit)]
-    private var titles: [String] { columns.map(\.title) }
+    let columns: [(title: String, unit: Unit)]
 
-    private enum Unit {
+    enum Unit {
         case percent, milliseconds, count
         /// Milliseconds that are shown exactly.
         case latency
     }
 
-    private let rows: [(values: [String], runs: [RunMetrics])]
-    /// The JSON report of each row's worst run.
-    private let reports: [String]
+    let rows: [(values: [String], runs: [RunMetrics])]
+    /// The worst run of each row; empty unless the reports are kept.
+    let worstRuns: [ScenarioRun]
 
-    private struct Report: Sendable {
-        /// A failure comes before an inconclusive run, and that before a pass. Among equals, the lowest seed is first.
-        let rank: (verdict: Int, seed: UInt64)
-        let json: String
-
-        init(worseOf run: ScenarioRun, _ other: Report?) {
-            let own = ([!run.verdict.isFailure, run.verdict.isPass].count { $0 }, run.seed)
-            let kept = other.flatMap { $0.rank < own ? $0 : nil }
-            rank = kept?.rank ?? own
-            json = kept?.json ?? run.json
-        }
-    }
-
-    private struct Measurement: Sendable, Comparable {
+    struct Measurement: Sendable, Comparable {
         let value: Double
         /// True if the measurement stopped at a limit or at the end of the run, so that the true value is higher.
         var isLowerBound = false
@@ -48,7 +34,7 @@ package struct ScenarioComparison: Sendable {
     }
 
     /// The metrics of one run.
-    private struct RunMetrics: Sendable {
+    struct RunMetrics: Sendable {
         /// A number for each column.
         let numbers: [Measurement]
         let raftMultiplier: Int?
@@ -70,7 +56,7 @@ package struct ScenarioComparison: Sendable {
         init(_ run: ScenarioRun, timed: [Int], measured: [(number: Int, unit: Unit)]) {
             let loadStats = run.scenario.loads.indices.map { load in
                 var stats = RequestStats(.outage(includesWaits: false))
-                stats.read(run.requests, of: load..<load + 1)
+                stats.read(run.record.requests, of: load..<load + 1)
                 return stats
             }
 
@@ -92,7 +78,7 @@ package struct ScenarioComparison: Sendable {
             let values = measured.map { number, unit in
                 Measurement(value: (run.checks[number].number ?? 0) / (unit == .latency ? 1e6 : 1))
             }
-            numbers = errorRates + outage + waits + values + [Measurement(value: Double(run.consulRequestCount))]
+            numbers = errorRates + outage + waits + values + [Measurement(value: Double(run.record.consulRequestCount))]
             raftMultiplier = run.raftMultiplier
             lacksData = run.lacksData
             failureOfPrograms = run.code == nil ? nil : run.failures.first.map { "seed \(run.seed): " + $0 }
@@ -174,12 +160,12 @@ package struct ScenarioComparison: Sendable {
             seeds.map { (row, scenario, RunSettings(seed: $0)) }
         }
         let columnCount = self.columns.count
-        let worst = Locked([Report?](repeating: nil, count: scenarios.count))
+        let worst = Locked([ScenarioRun?](repeating: nil, count: scenarios.count))
         let measure = { @Sendable (run: ScenarioRun?, row: Int) -> RunMetrics in
             guard let run else { return RunMetrics(interruptedWith: columnCount) }
 
             if keepsReports {
-                worst { $0[row] = Report(worseOf: run, $0[row]) }
+                worst { $0[row] = [$0[row], run].compactMap { $0 }.min { $0.rank < $1.rank } }
             }
             return RunMetrics(run, timed: timed.map(\.number), measured: measured.map { ($0.number, $0.unit) })
         }
@@ -196,7 +182,7 @@ package struct ScenarioComparison: Sendable {
             }
         }
 
-        reports = worst { $0.compactMap { $0?.json } }
+        worstRuns = worst { $0.compactMap { $0 } }
         let runsPerRow = seeds.count
         rows = combinations.enumerated().map { ($1, Array(runs[$0 * runsPerRow..<($0 + 1) * runsPerRow])) }
     }
@@ -217,28 +203,6 @@ package struct ScenarioComparison: Sendable {
 
     private static let maxRuns = 100_000.0
 
-    /// The `raft_multiplier` of the runs, such as `raft_multiplier 5`.
-    package var timing: String { ScenarioRun.timing(rows.flatMap { $0.runs.compactMap(\.raftMultiplier) }) }
-
-    /// The results as a table, with a line for each combination of values.
-    package var table: [[String]] {
-        [names + titles + [""]]
-            + rows.map { values, runs in
-                let cells = titles.indices.map { number in
-                    let (median, worst) = Self.summarize(runs, number)
-                    return runs.count == 1 ? text(median, number) : "\(text(median, number)) (\(text(worst, number)))"
-                }
-
-                let verdict = Self.verdict(of: runs)
-                let share =
-                    "\(verdict.label): \(runs.count(where: \.verdict.isPass)) of \(runs.count) passed"
-                    + (runs.lazy.compactMap(\.failureOfPrograms).first.map { "; " + $0 } ?? "")
-                let single = verdict.isPass ? verdict.label : verdict.description
-                let error = runs.first(where: \.isAborted).map { "ERROR: " + $0.verdict.reason }
-                return values + cells + [error ?? (runs.count > 1 ? share : single)]
-            }
-    }
-
     /// The worst verdict of any combination.
     package var verdict: Verdict { Verdict(combining: rows.map { Self.verdict(of: $0.runs) }) }
 
@@ -248,7 +212,7 @@ package struct ScenarioComparison: Sendable {
             ? 1 : verdict.exitStatus(allowingInconclusive: allowsInconclusive)
     }
 
-    private static func verdict(of runs: [RunMetrics]) -> Verdict {
+    static func verdict(of runs: [RunMetrics]) -> Verdict {
         if let failure = runs.first(where: \.verdict.isFailure) {
             return failure.verdict
         }
@@ -261,66 +225,14 @@ package struct ScenarioComparison: Sendable {
         }
         return tally.verdict
     }
-
-    private static func summarize(
-        _ runs: [RunMetrics],
-        _ number: Int
-    ) -> (median: Measurement, worst: Measurement) {
-        let sorted = runs.map { $0.numbers[number] }.sorted()
-        return (sorted[sorted.count / 2], sorted[sorted.count - 1])
-    }
-
-    private func text(_ measured: Measurement, _ number: Int) -> String {
-        switch columns[number].unit {
-        case .count:
-            "\(Int(measured.value))"
-        case .milliseconds:
-            (measured.isLowerBound ? "> " : "") + ScenarioRun.time(.milliseconds(Int(measured.value)))
-        case .latency:
-            GoDuration.format(.milliseconds(Int(measured.value)))
-        case .percent:
-            measured.value.short + "%"
-        }
-    }
-
-    /// An HTML report with the worst run of each combination.
-    package var html: String { HTMLReport.html("report.html", json: "[" + reports.joined(separator: ",") + "]") }
-
-    /// The results in the JUnit XML format, with a test case for each combination.
-    package var junit: String {
-        let checks = rows.map { values, runs in
-            JUnit.Check(zip(names, values).map { "\($0)=\($1)" }.joined(separator: " "), Self.verdict(of: runs))
-        }
-        return JUnit.xml(title, raftMultipliers: [], allowsInconclusive: allowsInconclusive, checks)
-    }
-
-    /// The results as JSON. Ratios are in percent, and times in milliseconds. `cut_off` lists the columns whose numbers
-    /// are only lower bounds.
-    package var json: String {
-        let rows = rows.map { values, runs -> JSONValue in
-            let summaries = titles.indices.map { Self.summarize(runs, $0) }
-            let numbers = { (numbers: [Measurement]) in
-                JSONValue.object(zip(titles, numbers).map { ($0, .number($1.value.short)) })
-            }
-            let cutOff = zip(titles, summaries).filter { $1.median.isLowerBound || $1.worst.isLowerBound }.map(\.0)
-            return [
-                "values": .object(zip(names, values).map { ($0, .string($1)) }),
-                "runs": .number(runs.count),
-                "passed": .number(runs.count(where: \.verdict.isPass)),
-                "verdict": .string(Self.verdict(of: runs).name),
-                "reason": .string(Self.verdict(of: runs).reason),
-                "median": numbers(summaries.map(\.median)),
-                "worst": numbers(summaries.map(\.worst)),
-                "cut_off": .array(cutOff.map(JSONValue.string)),
-                "raft_multiplier": runs[0].raftMultiplier.map { .number($0) } ?? .null,
-            ]
-        }
-
-        return JSONValue.array(rows).compact
-    }
 }
 
 extension Scenario {
     /// The column is about the simulated clients.
     fileprivate var hasOutageColumn: Bool { !declaresPrograms || !loads.isEmpty }
+}
+
+extension ScenarioRun {
+    /// A failure comes before an inconclusive run, and that before a pass. Among equals, the lowest seed is first.
+    fileprivate var rank: (verdict: Int, seed: UInt64) { ([!verdict.isFailure, verdict.isPass].count { $0 }, seed) }
 }

@@ -111,16 +111,6 @@ package struct Variation: Sendable {
 extension JSONValue {
     private static let maxCandidates = 100
 
-    /// The parts of an object, or of a list of objects: by name, or by number.
-    private var namedParts: [(name: String, value: JSONValue)] {
-        if case .array(let elements) = self {
-            return elements.enumerated().map {
-                ($1.text("name").isEmpty ? "\($0 + 1)" : $1.text("name"), $1)
-            }
-        }
-        return members
-    }
-
     /// Returns the paths of all scalar values.
     fileprivate func fields(in path: [String]) -> [[String]] {
         switch self {
@@ -165,20 +155,6 @@ extension JSONValue {
         } else {
             .string(text)
         }
-    }
-
-    /// Returns the value with one field changed or added.
-    package func changing(_ path: ArraySlice<String>, _ change: (JSONValue) -> JSONValue) -> JSONValue {
-        guard let name = path.first else { return change(self) }
-
-        var parts = namedParts
-        let index = parts.firstIndex { $0.name == name } ?? parts.count
-        if index == parts.count {
-            parts.append((name, path.count > 1 ? .object([]) : .null))
-        }
-
-        parts[index].value = parts[index].value.changing(path.dropFirst(), change)
-        return if case .array = self { .array(parts.map(\.value)) } else { .object(parts) }
     }
 }
 

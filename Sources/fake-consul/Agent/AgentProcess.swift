@@ -242,7 +242,7 @@ final class AgentProcess {
         let path = configuration.identity.dataDirectory
         guard !path.isEmpty else { return nil }
 
-        let cure = "To keep data, run: fake-consul agent -data-dir \(ScenarioRun.quoted(path)) -sim-servers 1"
+        let cure = "To keep data, run: fake-consul agent -data-dir \(ShellCommand.quoted(path)) -sim-servers 1"
         if configuration.isDevMode {
             return "as in Consul, -dev keeps no data in -data-dir. " + cure
         }

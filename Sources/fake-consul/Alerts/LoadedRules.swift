@@ -37,8 +37,6 @@ struct LoadedRules: Sendable {
 
     /// The longest time that an alert under test may look back and wait.
     static let maxPeriod = Duration.seconds(7_200)
-    /// The time for the first health checks and for discovery, between a scenario's setup and the first scrape.
-    static let settlingTime = Duration.seconds(20)
 
     /// Parts of the names of the agents' metrics that no read changes.
     private static let subjectsWithoutRequests = [
@@ -117,9 +115,12 @@ struct LoadedRules: Sendable {
         }
     }
 
-    /// Real faults are not aligned with scrapes, so each seed has its own time before the first step.
-    func healthyPeriod(seed: UInt64) -> Duration {
-        quietPeriod + longestInterval * (Scenario.scrapePhase(of: seed) + 0.1)
+    /// Returns the time for which Prometheus has been running at its first simulated scrape. That time fills the
+    /// ranges and the `for` of all rules.
+    ///
+    /// Real faults are not aligned with scrapes, so each seed has its own phase.
+    func lengthOfPast(seed: UInt64) -> Duration {
+        reactionTime + longestInterval * (Scenario.scrapePhase(of: seed) + 3.1)
     }
 
     /// The alerts that are fast enough to be tested. The others don't prolong the runs.
@@ -134,8 +135,9 @@ struct LoadedRules: Sendable {
     /// The longest time that a rule looks back or waits.
     var reactionTime: Duration { timedAlerts.map(\.inputs.reactionTime).max() ?? .zero }
 
-    /// More than that. The cluster runs without faults for this long before the steps.
-    var quietPeriod: Duration { reactionTime + longestInterval * 4 }
+    /// The time in which the slowest alert pages, besides the minute after a scenario's steps. That minute covers the
+    /// delays of four intervals of 15 seconds.
+    var pagingTime: Duration { reactionTime + options.groupWait + max(.zero, longestInterval * 4 - .seconds(60)) }
 
     /// The time after which the slowest alert has paged for a lasting outage, unless it waits for an average.
     var longestWait: Duration {
@@ -154,6 +156,8 @@ struct LoadedRules: Sendable {
             scraping: options.scraping,
             token: token.isEmpty ? testbed.state.managementToken : token,
             metrics: names.count == selectors.count ? Set(names) : nil,
+            catalog: catalog,
+            counterSlopes: scenario.counterSlopes,
             defaultToken: scenario.prometheus?.token ?? "",
             repeatsExporter: areKnown
                 && ofAgents.allSatisfy { name in Self.subjectsWithoutRequests.contains { name.contains($0) } },

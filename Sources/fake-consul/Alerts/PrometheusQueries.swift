@@ -14,31 +14,11 @@ struct PrometheusQueries: PrometheusInspector {
         }
     }
 
-    func readRuleTimes(of server: PrometheusServer, completion: @escaping (RuleTimes) -> Void) {
-        server.get(["rules"]) { results in
-            var times = RuleTimes()
-            guard let file = Self.ruleFile(in: results[0]) else { return completion(times) }
-
-            for rule in file.alerts {
-                let inputs = RuleInputs(of: rule, in: file, scraping)
-                if inputs.concernsConsul, Self.excessiveTime(of: rule, inputs) == nil {
-                    times.history = max(times.history, inputs.history)
-                    times.longestFor = max(times.longestFor, rule.forDuration)
-                }
-            }
-            completion(times)
-        }
-    }
-
-    private static func excessiveTime(of rule: RuleFile.Rule, _ inputs: RuleInputs) -> String? {
-        guard inputs.concernsConsul, inputs.history + rule.forDuration > LoadedRules.maxPeriod else { return nil }
-        return "its range and its `for` add up to more than \(brief(LoadedRules.maxPeriod))"
-    }
-
     func summarize(_ server: PrometheusServer, completion: @escaping (AlertSummary?) -> Void) {
         let length = (server.period.upperBound - server.period.lowerBound).components.seconds + 1
         let fired = #"count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[\#(length)s]))"#
-        server.get(["rules", "query?query=" + PercentEncoding.encodeQueryPart(fired)]) { results in
+        let query = "query?time=\(server.period.upperBound.seconds)&query=" + PercentEncoding.encodeQueryPart(fired)
+        server.get(["rules", query]) { results in
             guard !results.contains(.null), let file = Self.ruleFile(in: results[0]) else { return completion(nil) }
 
             let alerts = file.alerts.map { (rule: $0, inputs: RuleInputs(of: $0, in: file, scraping)) }
@@ -46,10 +26,14 @@ struct PrometheusQueries: PrometheusInspector {
             summary.names = file.alerts.map(\.name).unique
             summary.fired = Set(results[1].list("result").compactMap { $0["metric"]?.text("alertname") })
             for (rule, inputs) in alerts {
-                summary.notes[rule.name] =
-                    summary.notes[rule.name] ?? inputs.metricGaps(scraping).first
-                    ?? Self.excessiveTime(of: rule, inputs)
+                summary.notes[rule.name] = summary.notes[rule.name] ?? inputs.metricGaps(scraping).first
             }
+
+            let ofConsul = alerts.filter(\.inputs.concernsConsul)
+            summary.longestRange = ofConsul.map { (time: $0.inputs.history, rule: $0.rule.name) }.max {
+                $0.time < $1.time
+            }
+            summary.longestFor = min(ofConsul.map(\.rule.forDuration).max() ?? .zero, LoadedRules.maxPeriod)
 
             let shown = alerts.filter { keepsCharts && $0.inputs.concernsConsul }.prefix(AlertChart.maxCount)
             charts(of: shown.map(\.rule), at: server) { charts in

@@ -6,7 +6,7 @@ import Scenarios
 extension RuleEvaluator {
     /// Returns the charts of the first alerts.
     func charts() -> [AlertChart] {
-        let (periods, pages) = (periods, pages)
+        let pages = pages
         return groups.flatMap { group in
             let alerts = rules.alerts.prefix(AlertChart.maxCount).filter { group.rules.contains($0.number) }
             let samples = values(of: alerts, in: group)

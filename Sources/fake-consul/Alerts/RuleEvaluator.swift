@@ -14,6 +14,19 @@ extension LoadedRules: AlertRules {
         }
     }
 
+    var timeToMeasureSlopes: Duration? {
+        let needsSlopes = alerts.contains { alert in
+            alert.inputs.history > .zero && alert.inputs.selectors.contains { $0.metric.map(isCounter) ?? true }
+        }
+        // The first minute has the effects of the setup.
+        return needsSlopes ? ScrapeLog.slopeTime + max(ScrapeLog.slopeTime, longestInterval * 2) : nil
+    }
+
+    /// Returns true if a metric only grows. Relabelling can have renamed one that the catalog doesn't know.
+    private func isCounter(_ name: String) -> Bool {
+        catalog.onlyGrows(series: name) || options.scraping.jobs.contains(where: \.renamesMetrics)
+    }
+
     func makeEvaluator(for scenario: Scenario, on testbed: Testbed) throws(FakeConsulError) -> any AlertEvaluator {
         assumeCertificates(for: scenario, on: testbed)
         let log = try ScrapeLog(testbed, plan(for: scenario, on: testbed))
@@ -21,7 +34,7 @@ extension LoadedRules: AlertRules {
             // They may read other metrics than the rules do.
             testbed.exposeMetrics(nil)
         }
-        return RuleEvaluator(self, log, on: testbed, hasSetup: !scenario.given.isEmpty)
+        return RuleEvaluator(self, log, for: scenario, on: testbed)
     }
 }
 
@@ -42,7 +55,7 @@ final class RuleEvaluator: AlertEvaluator {
     struct Group {
         let interval: Duration
         let rules: Set<Int>
-        /// The number of earlier evaluations. Their results don't count, because the rules' ranges were not filled.
+        /// The number of earlier evaluations, in the computed past. They only fill the rules' ranges and `for`.
         var skipped = 0
         var evaluations: [[ActiveAlert]] = []
     }
@@ -50,16 +63,19 @@ final class RuleEvaluator: AlertEvaluator {
     let rules: LoadedRules
     let log: ScrapeLog
     private(set) var groups: [Group]
+    /// The periods in which a series was pending, or firing, in order. One that goes on ends at `Instant.latest`.
+    private(set) var periods: [(alert: ActiveAlert, time: Range<Instant>)] = []
     /// The time up to which the alerts are known.
     private(set) var knownUntil: Instant
 
     private let testbed: Testbed
     /// True if the scenario has a `given` block.
     private let hasSetup: Bool
-    /// False if the scenario's setup has injected a fault, or has left a check failing.
-    private var startedHealthy = true
+    /// False if one of them injects a fault.
+    private let startedHealthy: Bool
     /// The reason why a rule doesn't count, by its number.
     private var gaps: [Int: String] = [:]
+    /// The time of the first scrape, at which the computed past ends.
     private var firstScrape: Instant
     private var selectors: [String: AlertSelector] = [:]
     /// The time from a scrape until the evaluation that sees it. In Prometheus, it is anywhere within an interval.
@@ -73,51 +89,43 @@ final class RuleEvaluator: AlertEvaluator {
 
     let pagingTime: Duration
     /// The time of the first evaluation, including those that don't count.
-    var origin: Instant { firstScrape + evaluationDelay }
+    var origin: Instant { log.origin + evaluationDelay }
+    var counterSlopes: [String: Double] { log.counterSlopes }
+    var oldestOpenScrape: Instant? { log.pendingScrapes.min().map { log.origin + $0 } }
 
-    init(_ rules: LoadedRules, _ log: ScrapeLog, on testbed: Testbed, hasSetup: Bool) {
-        self.hasSetup = hasSetup
+    init(_ rules: LoadedRules, _ log: ScrapeLog, for scenario: Scenario, on testbed: Testbed) {
         self.rules = rules
         self.log = log
         self.testbed = testbed
-        groups = Dictionary(grouping: rules.alerts, by: \.interval).sorted { $0.key < $1.key }.map {
-            Group(interval: $0, rules: Set($1.map(\.number)))
+        hasSetup = !scenario.given.isEmpty
+        startedHealthy = !scenario.hasFaultInSetup
+        groups = Dictionary(grouping: rules.alerts, by: \.interval).sorted { $0.key < $1.key }.map { interval, alerts in
+            let skipped = Int(rules.reactionTime.nanoseconds / interval.nanoseconds) + 1
+            return Group(interval: interval, rules: Set(alerts.map(\.number)), skipped: skipped)
         }
         firstScrape = testbed.now
-        knownUntil = testbed.now
-        pagingTime = rules.quietPeriod + rules.options.groupWait
+        knownUntil = Instant(nanoseconds: 0)
+        pagingTime = rules.pagingTime
         evaluationDelay = min(log.step, groups.first?.interval ?? .zero) * Int((testbed.seed &* 61) % 100) / 100
     }
 
-    func start(hasFaults: @escaping () -> Bool, then resume: @escaping () -> Void) {
-        let isHealthy = !hasFaults()
-        let healthyPeriod = rules.healthyPeriod(seed: testbed.seed)
-        let settlingTime = isHealthy ? LoadedRules.settlingTime : .zero
-        firstScrape = testbed.now + settlingTime
-        testbed.after(settlingTime) { [weak log] in log?.start() }
-        startedHealthy = isHealthy
-        // The scrapes keep their token in the agents' caches, which delays the effect of a step on that token.
-        let idleUntil =
-            testbed.state.managementToken.isEmpty ? .latest : firstScrape + healthyPeriod - ScrapeLog.idleTime
-        log.mayRepeat = { [testbed] in !hasFaults() && isHealthy && testbed.now < idleUntil }
-        guard isHealthy else { return testbed.after(.zero, resume) }
+    func start() {
+        firstScrape = testbed.now
+        log.start(after: rules.lengthOfPast(seed: testbed.seed))
+    }
 
-        for index in groups.indices {
-            groups[index].skipped = Int(rules.reactionTime.nanoseconds / groups[index].interval.nanoseconds)
-        }
-        testbed.after(settlingTime + healthyPeriod) { [weak log] in
-            log?.recordHealthyState()
-            resume()
+    func recordTargets() {
+        if startedHealthy {
+            log.recordHealthyState()
         }
     }
 
     // MARK: Evaluating
 
-    func update() throws(FakeConsulError) -> Instant {
-        let now = testbed.now - firstScrape
+    func update(until time: Instant) throws(FakeConsulError) {
         // The scrapes of this moment may not have started yet.
-        let complete = (log.pendingScrapes.min() ?? now) - .nanoseconds(1)
-        let end = min(complete, now - evaluationDelay)
+        let complete = log.pendingScrapes.min() ?? testbed.now - log.origin
+        let end = min(complete, time - origin) - .nanoseconds(1)
         var hasChanged = false
         for index in groups.indices where end >= .zero {
             let new = try evaluate(groups[index], until: end)
@@ -125,11 +133,13 @@ final class RuleEvaluator: AlertEvaluator {
             hasChanged = hasChanged || !new.isEmpty
         }
 
-        for alert in rules.alerts where hasChanged {
+        knownUntil = origin + end
+        guard hasChanged else { return }
+
+        periods = findPeriods()
+        for alert in rules.alerts {
             gaps[alert.number] = findGap(in: alert)
         }
-        knownUntil = origin + end
-        return knownUntil
     }
 
     /// Returns the evaluations that a group lacks.
@@ -165,9 +175,15 @@ final class RuleEvaluator: AlertEvaluator {
         origin + group.interval * (group.skipped + index)
     }
 
-    func evaluationTimes(after time: Instant?) -> [Instant] {
-        let all = groups.flatMap { group in group.evaluations.indices.map { self.time(ofEvaluation: $0, in: group) } }
-        return all.filter { evaluation in time.map { evaluation > $0 } ?? true }.sorted()
+    func firings(of text: String) -> [Page] {
+        guard let selector = selector(text) else { return [] }
+
+        return periods.filter { $0.alert.isFiring && selector.matches($0.alert.labels) && gaps[$0.alert.rule] == nil }
+            .map { alert, time in
+                var page = Page(at: time.lowerBound, name: alert.text, series: [alert.text])
+                page.until = time.upperBound
+                return page
+            }
     }
 
     func alerts(_ text: String, firing: Bool, at time: Instant) -> [String] {
@@ -185,8 +201,7 @@ final class RuleEvaluator: AlertEvaluator {
         return all.filter { selector.matches($0.labels) && gaps[$0.rule] == nil }
     }
 
-    /// The periods in which a series was pending, or firing, in order. One that goes on ends at `Instant.latest`.
-    var periods: [(alert: ActiveAlert, time: Range<Instant>)] {
+    private func findPeriods() -> [(alert: ActiveAlert, time: Range<Instant>)] {
         var periods: [(alert: ActiveAlert, time: Range<Instant>)] = []
         for group in groups {
             var open: [String: Int] = [:]
@@ -209,7 +224,6 @@ final class RuleEvaluator: AlertEvaluator {
     }
 
     var events: [(at: Instant, text: String)] {
-        let periods = periods
         let starts = Set(periods.map { "\($0.time.lowerBound.nanoseconds) \($0.alert.text)" })
         return periods.flatMap { alert, time in
             let goesOn = time.upperBound == .latest || starts.contains("\(time.upperBound.nanoseconds) \(alert.text)")
@@ -237,7 +251,7 @@ final class RuleEvaluator: AlertEvaluator {
 
     /// Returns true if an alert reports a check that already fails in the datacenter that the cluster is a copy of.
     private func isOfSource(_ alert: ActiveAlert, since time: Instant) -> Bool {
-        testbed.state.copy != nil && startedHealthy && time <= origin + rules.quietPeriod
+        testbed.state.copy != nil && startedHealthy && time <= firstScrape
             && rules.alerts.contains { $0.number == alert.rule && $0.warning == nil }
             && ["service_name", "node", "member"].contains { alert.labels[$0] != nil }
     }
@@ -245,10 +259,12 @@ final class RuleEvaluator: AlertEvaluator {
     /// Alerts are grouped by their name. A group sends its new alerts after `group_wait`, and then at each
     /// `group_interval`, until none of them fires any more. A group without a change repeats its message after
     /// `repeat_interval`.
+    ///
+    /// The computed past has no pages, so an alert that has always fired is new at the first scrape.
     var pages: [Page] {
         let firing = periods.filter {
             $0.alert.isFiring && canPage($0.alert) && gaps[$0.alert.rule] == nil
-                && !isOfSource($0.alert, since: $0.time.lowerBound)
+                && !isOfSource($0.alert, since: $0.time.lowerBound) && $0.time.upperBound > firstScrape
         }
         // If an alert resolves at the very moment of a message, it is chance which of the two comes first.
         let isFirstToSend = testbed.seed % 2 == 0
@@ -257,7 +273,8 @@ final class RuleEvaluator: AlertEvaluator {
             var remaining = firing.filter { $0.alert.labels["alertname"] == name }
             var (sent, next): (Set<String>, Instant?) = ([], nil)
             var lastMessage = Instant.latest
-            while let first = remaining.first, case let time = next ?? first.time.lowerBound + rules.options.groupWait,
+            while let first = remaining.first,
+                case let time = next ?? max(first.time.lowerBound, firstScrape) + rules.options.groupWait,
                 time <= knownUntil
             {
                 remaining.removeAll { $0.time.upperBound < time || $0.time.upperBound == time && !isFirstToSend }
@@ -267,7 +284,9 @@ final class RuleEvaluator: AlertEvaluator {
                 lastMessage = isSame && !isRepeated ? lastMessage : time
                 let new = current.filter { isRepeated || !sent.contains($0.text) }
                 if !new.isEmpty {
-                    pages.append(Page(at: time, name: Page.name(ofAlerts: new.map(\.labels)), series: new.map(\.text)))
+                    var page = Page(at: time, name: Page.name(ofAlerts: new.map(\.labels)), series: new.map(\.text))
+                    page.hasAlwaysFired = first.time.lowerBound <= firstScrape && sent.isEmpty
+                    pages.append(page)
                 }
                 sent = Set(current.map(\.text))
                 next = current.isEmpty ? nil : time + Self.groupInterval
@@ -321,14 +340,7 @@ final class RuleEvaluator: AlertEvaluator {
 
         let ofJobs = alert.inputs.jobs.compactMap { log.gap(inJob: $0.name) }
         let ofSite = mismatch(of: alert).flatMap { $0.isAboutSite ? $0.reason : nil }
-        return alert.inputs.simulationGaps.first ?? ofJobs.first ?? ofSite ?? missingHistory(of: alert)
-            ?? unrealisticInput(of: alert)
-    }
-
-    private func missingHistory(of alert: LoadedRules.Alert) -> String? {
-        guard !startedHealthy, alert.inputs.history > .zero else { return nil }
-
-        return "it " + RuleTimes.lackOfHistory(brief(alert.inputs.history))
+        return alert.inputs.simulationGaps.first ?? ofJobs.first ?? ofSite ?? unrealisticInput(of: alert)
     }
 
     private func mismatch(of alert: LoadedRules.Alert) -> RuleInputs.Mismatch? {

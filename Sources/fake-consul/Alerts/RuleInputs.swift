@@ -126,7 +126,7 @@ struct RuleInputs: Sendable {
         }
         if reactionTime + (rules[0].interval ?? .zero) > LoadedRules.maxPeriod {
             let limit = brief(LoadedRules.maxPeriod)
-            gaps.append("it needs a healthy period of more than \(limit)")
+            gaps.append("its range and its `for` add up to more than \(limit)")
         }
         return gaps
     }

@@ -308,6 +308,8 @@ struct TargetLabels: Sendable {
 struct MetricCatalog: Sendable {
     /// The metrics of an agent, by their names in Prometheus. A star stands for any word.
     private let agent: [String: Metric]
+    /// Those of its names that have a star, in order.
+    private let patterns: [String]
     private let exporter = Dictionary(uniqueKeysWithValues: ExporterMetric.allCases.map { ($0.name, $0) })
 
     let release: ConsulRelease
@@ -315,6 +317,7 @@ struct MetricCatalog: Sendable {
     init(_ release: ConsulRelease) {
         self.release = release
         agent = Metric.byPrometheusName(in: release)
+        patterns = agent.keys.filter { $0.utf8.contains(UInt8(ascii: "*")) }.sorted()
     }
 
     /// Returns the agent metric with this name. The sum and count of a summary have names of their own.
@@ -329,7 +332,7 @@ struct MetricCatalog: Sendable {
             }
         }
 
-        return agent.keys.filter { Self.fits(name, $0) }.min().flatMap { agent[$0] }
+        return patterns.first { Self.fits(name, $0) }.flatMap { agent[$0] }
     }
 
     /// Like `agentMetric`, but also finds gauges with a host name, and the metrics of the Go process.

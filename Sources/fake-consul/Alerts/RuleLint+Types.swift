@@ -4,12 +4,6 @@ import FakeConsul
 
 /// Checks that functions and comparisons make sense for the type of their metric.
 extension RuleLint {
-    /// The suffixes of gauges that only grow, so that they have a rate.
-    private static let growingGauges = [
-        "_index", "_total_gc_pause_ns", "_total_gc_runs", "_malloc_count", "_free_count", "_uptime", "_pageAlloc",
-        "_pageCount", "_time_seconds", "_catalog_kv",
-    ]
-
     /// Returns the scraped metric whose values an expression yields, also through recording rules.
     func source(of query: PromQL) -> String? {
         guard let name = Self.selector(in: query, through: Self.keepsRange.union(["sum"]))?.metric else { return nil }
@@ -28,7 +22,7 @@ extension RuleLint {
         case ("rate", .summary), ("irate", .summary), ("increase", .summary), ("resets", .summary):
             return "\(function) needs a counter, but \(name) has the quantiles of a summary; use \(name)_count"
         case ("rate", .gauge), ("irate", .gauge), ("increase", .gauge):
-            guard !Self.growingGauges.contains(where: name.hasSuffix) else { return nil }
+            guard !catalog.onlyGrows(series: name) else { return nil }
             return "\(function) needs a counter, but \(name) is a gauge; use delta, deriv or changes"
         case ("rate", .counter), ("irate", .counter), ("increase", .counter):
             guard case .call("sum", _) = argument.kind else { return nil }
@@ -71,5 +65,19 @@ extension RuleLint {
     func metricWithNaN(_ name: String) -> Metric? {
         guard let metric = catalog.agentMetric(name) else { return nil }
         return catalog.kind(ofSeries: name) == .summary || metric.name.hasSuffix("-ca.expiry") ? metric : nil
+    }
+}
+
+extension MetricCatalog {
+    /// The suffixes of gauges that only grow, so that they have a rate.
+    private static let growingGauges = [
+        "_index", "_total_gc_pause_ns", "_total_gc_runs", "_malloc_count", "_free_count", "_uptime", "_pageAlloc",
+        "_pageCount", "_time_seconds", "_catalog_kv",
+    ]
+
+    /// Returns true for a counter, and for a gauge that behaves like one.
+    func onlyGrows(series name: String) -> Bool {
+        let kind = kind(ofSeries: name)
+        return kind == .counter || kind == .gauge && Self.growingGauges.contains(where: name.hasSuffix)
     }
 }

@@ -4,12 +4,18 @@ import FakeConsul
 import Scenarios
 
 /// The samples that Prometheus would have stored while scraping a simulated cluster.
+///
+/// The time before the first scrape is computed. Each gauge has always had its first value, and each counter has always
+/// risen with its slope. A counter may then start below zero, which doesn't matter for `rate` and `increase`.
 final class ScrapeLog {
     struct Plan: Sendable {
         var scraping: Scraping
         var token: String
         /// The metrics that rules use; nil to keep all.
         var metrics: Set<String>?
+        let catalog: MetricCatalog
+        /// See `Scenario.counterSlopes`.
+        var counterSlopes: [String: Double]
         /// The token of jobs without credentials.
         var defaultToken = ""
         /// True if an idle cluster's exporter can be left alone, because its queries change none of these metrics.
@@ -67,10 +73,14 @@ final class ScrapeLog {
 
     private static let maxListedTargets = 12
     /// The time after which gossip and the caches of tokens have caught up with a change.
-    static let idleTime = Duration.seconds(60)
+    private static let idleTime = Duration.seconds(60)
+    /// The time over which the slopes of the counters are measured.
+    static let slopeTime = Duration.seconds(60)
 
     /// The time between two positions in a series. It divides the intervals of all jobs.
     let step: Duration
+    /// The time of the first position, at the start of the computed past.
+    private(set) var origin: Instant
     private(set) var coverage = Coverage()
     /// The labels of all stored series, by the name of their metric.
     private(set) var labelSets: [String: Set<LabelSet>] = [:]
@@ -80,6 +90,12 @@ final class ScrapeLog {
     private let pools: [Pool]
     /// The values of each series, by position. A series ends with `stale`.
     private var series: [String: [Int: String]] = [:]
+    /// The first value of each series that the first scrape has found, with the interval of its job.
+    private var past: [String: (value: String, interval: Duration)] = [:]
+    /// The time of the first scrape, which is not one of the positions.
+    private var lengthOfPast = Duration.zero
+    /// The series that only grow.
+    private var counters: Set<String> = []
     /// The times of the scrapes that wait for their responses.
     private(set) var pendingScrapes: [Duration] = []
     /// For each agent that an exporter queries, the values that `consul_up` has had.
@@ -87,8 +103,6 @@ final class ScrapeLog {
 
     /// The Raft indexes and the number of faults, and the time since which the cluster has been idle with those.
     private var lastChange: (state: [UInt64], at: Instant) = ([], .latest)
-    /// Returns false while each scrape has to be sent, even if the cluster is idle.
-    var mayRepeat = { false }
 
     /// Starts the discovery of targets.
     init(_ testbed: Testbed, _ plan: Plan) throws(FakeConsulError) {
@@ -96,6 +110,7 @@ final class ScrapeLog {
         self.testbed = testbed
         self.plan = plan
         self.map = map
+        origin = testbed.now
         let intervals = plan.scraping.jobs.map { Int($0.interval.milliseconds) }
         let divisor = stride(from: intervals.min() ?? 0, to: 100, by: -100).first { step in
             intervals.allSatisfy { $0 % step == 0 }
@@ -113,22 +128,52 @@ final class ScrapeLog {
         testbed.exposeMetrics(needsAll ? nil : plan.metrics.map(MetricCatalog.metrics))
     }
 
-    /// Starts scraping. Positions count from now.
-    func start() {
+    /// Starts scraping, as if Prometheus had been running for some time.
+    func start(after lengthOfPast: Duration) {
+        self.lengthOfPast = lengthOfPast
+        origin = testbed.now - lengthOfPast
         for pool in pools {
-            scrape(pool, at: .zero)
+            scrape(pool, at: lengthOfPast)
         }
     }
 
     /// The series in the notation of Prometheus' unit tests.
     var inputSeries: JSONValue {
         .array(
-            series.keys.sorted().map { name in
-                let values = series[name] ?? [:]
-                let texts = (0...(values.keys.max() ?? 0)).map { values[$0] ?? "_" }
-                return ["series": .string(name), "values": .string(texts.joined(separator: " "))]
+            Set(series.keys).union(past.keys).sorted().map { name in
+                let (earlier, values) = (pastValues(of: name), series[name] ?? [:])
+                let first = earlier.isEmpty ? 0 : position(of: lengthOfPast) + 1
+                let later = stride(from: first, through: values.keys.max() ?? 0, by: 1).map { values[$0] ?? "_" }
+                return ["series": .string(name), "values": .string((earlier + later).joined(separator: " "))]
             }
         )
+    }
+
+    /// Returns the values of a series up to the first scrape; empty if that has not found the series.
+    private func pastValues(of name: String) -> [String] {
+        guard let (text, interval) = past[name] else { return [] }
+
+        let (last, stride) = (position(of: lengthOfPast), position(of: interval))
+        guard let slope = plan.counterSlopes[name], let value = Double(text) else {
+            return (0...last).map { $0 % stride == 0 ? text : "_" }
+        }
+        return (0...last).map { $0 % stride == 0 ? "\(value - slope * (lengthOfPast - step * $0).inSeconds)" : "_" }
+    }
+
+    /// The rise per second of each counter that has risen in the last minute.
+    var counterSlopes: [String: Double] {
+        var slopes: [String: Double] = [:]
+        for name in counters {
+            let values = series[name]?.compactMapValues { Double($0) } ?? [:]
+            guard let (last, end) = values.max(by: { $0.key < $1.key }),
+                let (first, start) = values.filter({ step * (last - $0.key) >= Self.slopeTime }).max(by: {
+                    $0.key < $1.key
+                })
+            else { continue }
+
+            slopes[name] = end > start ? (end - start) / (step * (last - first)).inSeconds : nil
+        }
+        return slopes
     }
 
     // MARK: Targets
@@ -242,7 +287,7 @@ final class ScrapeLog {
         for scraper in pool.scrapers where !targets.contains(scraper.target) {
             // Prometheus ends the series of a removed target only two intervals after its last scrape.
             for name in scraper.latest.keys {
-                series[name]?[position(of: time + job.interval)] = "stale"
+                series[name, default: [:]][position(of: time + job.interval)] = "stale"
             }
         }
 
@@ -253,7 +298,7 @@ final class ScrapeLog {
             let done: (ConsulResponse) -> Void = { [weak self] in self?.record($0, of: scraper, job, at: time) }
             if isIdle, scraper.repetitions > 1 {
                 coverage.scrapes[job.name, default: 0] += 1
-                store(scraper.latest, of: scraper, at: time)
+                store(scraper.latest, of: scraper, job, at: time)
                 continue
             }
             if scraper.agent != nil {
@@ -276,7 +321,8 @@ final class ScrapeLog {
             }
         }
 
-        testbed.after(job.interval) { [weak self] in self?.scrape(pool, at: time + job.interval) }
+        let next = time.roundedDown(to: job.interval) + job.interval
+        testbed.after(next - time) { [weak self] in self?.scrape(pool, at: next) }
     }
 
     private func position(of time: Duration) -> Int {
@@ -311,13 +357,19 @@ final class ScrapeLog {
         }
 
         scraper.repetitions = isUp && samples == scraper.latest ? scraper.repetitions + 1 : 0
-        store(samples, of: scraper, at: time)
+        store(samples, of: scraper, job, at: time)
     }
 
-    private func store(_ samples: [String: String], of scraper: Scraper, at time: Duration) {
+    private func store(_ samples: [String: String], of scraper: Scraper, _ job: Scraping.Job, at time: Duration) {
+        guard time > lengthOfPast else {
+            past.merge(samples.mapValues { ($0, job.interval) }) { first, _ in first }
+            scraper.latest.merge(samples) { newer, _ in newer }
+            return
+        }
+
         let position = position(of: time)
         for name in scraper.latest.keys where samples[name] == nil {
-            series[name]?[position] = "stale"
+            series[name, default: [:]][position] = "stale"
         }
         for (name, value) in samples {
             series[name, default: [:]][position] = value
@@ -328,7 +380,8 @@ final class ScrapeLog {
     /// Returns true if nothing has happened for a while. A scrape then repeats its values, which is much faster.
     private func checkIdleness() -> Bool {
         let state = testbed.datacenters.map(testbed.state.index) + [UInt64(testbed.state.injectionCount)]
-        if state != lastChange.state || !mayRepeat() {
+        // Scrapes keep their token in the agents' caches, which delays the effect of a step on that token.
+        if state != lastChange.state || testbed.state.hasActiveFaults || !testbed.state.managementToken.isEmpty {
             lastChange = (state, testbed.now)
         }
         return testbed.now - lastChange.at >= Self.idleTime
@@ -355,7 +408,13 @@ final class ScrapeLog {
 
         let stored = job.metricRelabeling.apply(to: labels)
         guard let stored, let name = stored["__name__"] else { return nil }
-        return plan.metrics?.contains(name) == false ? nil : register(stored)
+        guard plan.metrics?.contains(name) != false else { return nil }
+
+        let series = register(stored)
+        if plan.catalog.onlyGrows(series: metric) {
+            counters.insert(series)
+        }
+        return series
     }
 
     /// Returns the name of the series with these labels.

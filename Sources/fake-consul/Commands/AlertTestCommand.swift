@@ -46,7 +46,9 @@ struct AlertTestCommand {
         try cluster.checkSize(source: monitor.copyOf, datacenters: monitor.datacenters)
         monitor = try cluster.applied(to: monitor).preparedForOutages()
         monitor = try ProgramRuntime.settingStartTime(of: monitor, for: call, isVirtual: true)
-        let repeated = call.all.filter { Self.ruleFlags.contains($0.flag) || $0.flag == "deadline" }
+        let repeated = call.all.filter {
+            Self.ruleFlags.contains($0.flag) || ["deadline", "warm-up"].contains($0.flag)
+        }
         let skipped = (call.names("skip") ?? []).filter { name in !Outage.all.contains { $0.name == name } }
         monitor.source.arguments =
             ["alerts", "test"] + call.arguments + repeated.map { "-\($0.flag)=\($0.value)" }
@@ -106,6 +108,7 @@ struct AlertTestCommand {
         var options = OutageTest.Options()
         options.outages = try selectOutages()
         options.deadline = try call.duration("deadline", in: .seconds(1)...LoadedRules.maxPeriod) ?? options.deadline
+        options.warmUp = try call.duration("warm-up", in: .zero...Duration.seconds(86_400))
         options.seeds = try call.seeds() ?? (cluster.seed ?? monitor.seed).map { $0...$0 }
         options.longestWait = rules.map { $0.longestWait + .seconds(60) } ?? .zero
         options.scrapeInterval = rules?.longestInterval ?? options.scrapeInterval
@@ -137,6 +140,10 @@ struct AlertTestCommand {
         }
         if let signal = runtime.interruption {
             throw CommandError.interrupted(by: signal)
+        }
+
+        if case .failure(let error as OutageTest.AbortedRun) = result {
+            throw CommandError(error.run.description)
         }
 
         var test = try result.get()
@@ -191,7 +198,7 @@ struct AlertTestCommand {
         }
         if !untested.isEmpty {
             advice.append(
-                "To test the other alerts alone, add -skip " + ScenarioRun.quoted(untested.joined(separator: ","))
+                "To test the other alerts alone, add -skip " + ShellCommand.quoted(untested.joined(separator: ","))
             )
         }
         if !rules.others.isEmpty {

@@ -69,7 +69,7 @@ private enum ExamRunner {
         ]
         let mode = (exam.isVirtual ? [] : ["-real-time"]) + (exam.isVirtual || exam.jobs == 1 ? ["-jobs", "1"] : [])
         let flags = mode + cluster.arguments + own.flatMap { flag in call.list(flag).flatMap { ["-" + flag, $0] } }
-        return (["fake-consul", "exam"] + flags.map(ScenarioRun.quoted) + ["--", exam.name]).joined(separator: " ")
+        return (["fake-consul", "exam"] + flags.map(ShellCommand.quoted) + ["--", exam.name]).joined(separator: " ")
     }
 
     private static func read(_ file: String) throws -> String {

@@ -12,7 +12,6 @@ struct ScenarioCommand: Sendable {
     private let shrinks: Bool
     private let runtime: ProgramRuntime
     private let runner: ScenarioRunner
-    private let rules: RuleLoader
     private let isVirtual: Bool
 
     /// Each run of a command takes real time.
@@ -59,7 +58,6 @@ struct ScenarioCommand: Sendable {
             shrinks: call.isOn("shrink", byDefault: call.values["seeds"] != nil),
             runtime: runtime,
             runner: ScenarioRunner(engine, isCancelled: runtime.isCancelled, loadRules: rules.addRules),
-            rules: rules,
             isVirtual: isVirtual
         )
         let dated = try scenarios.map { try ProgramRuntime.settingStartTime(of: $0, for: call, isVirtual: isVirtual) }
@@ -224,11 +222,11 @@ struct ScenarioCommand: Sendable {
         }
     }
 
-    /// With a monitor, one seed could pass by the luck of its timing.
+    /// With rule files, one seed could pass by the luck of its timing.
     private func defaultSeeds(of scenario: Scenario) -> ClosedRange<UInt64> {
         let isChosen = (seed ?? scenario.seed) != nil || Environment["FAKE_CONSUL_SCHEDULE"] != nil
         let isSlow = call.command != nil || scenario.startsProcesses && !isVirtual
-        return isChosen || isSlow || !scenario.dependsOnScrapes
+        return isChosen || isSlow || !scenario.hasRuleFiles
             ? seed(of: scenario)...seed(of: scenario) : Scenario.scrapeSeeds
     }
 
@@ -419,6 +417,7 @@ struct ScenarioCommand: Sendable {
     ) throws -> ScenarioRun {
         let whole = scenario.adding(command: command)
         try whole.checkOutsideCallsInRealTime()
+        let withRules = try runner.withRules(scenario, settings)
 
         var arguments = ["-dev", "-http-port=0", "-sim-seed=\(settings.schedule.seed)", "-hcl=" + scenario.settings]
         for (name, value) in whole.simulationSettings.members {
@@ -435,7 +434,7 @@ struct ScenarioCommand: Sendable {
         run.hasTimeLimit = true
         run.keepsOutput = call.values["report"] != nil
         do {
-            try run.run(rules.addRules(to: scenario), settings)
+            try run.run(withRules, settings)
         } catch {
             try run.scenarioRun.map(onError)
             throw error

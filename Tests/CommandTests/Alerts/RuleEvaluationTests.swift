@@ -61,8 +61,8 @@ struct RuleEvaluationTests {
 
         let scraping = Scraping(hasClients: true, hasExporter: true)
         let names: Set = ["consul_raft_leader", "consul_server_isLeader"]
-        let log = try ScrapeLog(testbed, ScrapeLog.Plan(scraping: scraping, token: "", metrics: names))
-        log.start()
+        let log = try ScrapeLog(testbed, ScrapeLog.Plan(scraping, metrics: names))
+        log.start(after: .zero)
         testbed.advance(by: .seconds(20))
         testbed.send(
             "POST",
@@ -85,6 +85,27 @@ struct RuleEvaluationTests {
             series[#"consul_raft_leader{instance="c1:9107",job="consul_exporter"}"#]?.hasPrefix("1 1"),
             true
         )
+    }
+
+    @Test func past_hasTheFirstValueOfAGauge_andTheSlopeOfACounter() throws {
+        let testbed = try EmbeddedTestbed(
+            simulation: ["servers": "1", "clients": "0"],
+            configuration: #"telemetry { prometheus_retention_time = "1h" disable_hostname = true }"#,
+            seed: 1
+        )
+        let (gauge, counter) = ("consul_server_isLeader", "consul_raft_state_leader")
+        let labels = #"{instance="node1:8500",job="consul"}"#
+        var plan = ScrapeLog.Plan(Scraping(), metrics: [gauge, counter])
+        plan.counterSlopes = [counter + labels: 2]
+
+        let log = try ScrapeLog(testbed, plan)
+        testbed.advance(by: .seconds(10))
+        log.start(after: .seconds(35))
+        testbed.advance(by: .seconds(15))
+
+        let values = { (name: String) in log.inputSeries.elements.first { $0.text("series") == name + labels } }
+        expectEqual(values(gauge)?.text("values"), "1 1 1 1")
+        expectEqual(values(counter)?.text("values"), "-69.0 -39.0 -9.0 1")
     }
 
     @Test func alertsWithOneName_areKeptApart() throws {
@@ -115,11 +136,10 @@ struct RuleEvaluationTests {
                 seed: 1
             )
             let names: Set = ["consul_catalog_services", "consul_server_isLeader", "consul_raft_last_index"]
-            var plan = ScrapeLog.Plan(scraping: Scraping(hasExporter: true), token: "", metrics: names)
+            var plan = ScrapeLog.Plan(Scraping(hasExporter: true), metrics: names)
             (plan.repeatsExporter, plan.repeatsAgents) = (repeats, repeats)
             let log = try ScrapeLog(testbed, plan)
-            log.mayRepeat = { true }
-            log.start()
+            log.start(after: .zero)
 
             testbed.advance(by: .seconds(200))
             testbed.send("PUT", "/v1/agent/service/register", Array(#"{"Name":"a"}"#.utf8), to: 3, within: .seconds(1))
@@ -128,5 +148,17 @@ struct RuleEvaluationTests {
             return log.inputSeries
         }
         expectEqual(series[0], series[1])
+    }
+}
+
+extension ScrapeLog.Plan {
+    init(_ scraping: Scraping, metrics: Set<String>) {
+        self.init(
+            scraping: scraping,
+            token: "",
+            metrics: metrics,
+            catalog: MetricCatalog(.defaultRelease),
+            counterSlopes: [:]
+        )
     }
 }

@@ -27,8 +27,8 @@ struct ScrapingTests {
             configuration: #"telemetry { prometheus_retention_time = "1h" }"#,
             seed: 1
         )
-        let log = try ScrapeLog(testbed, ScrapeLog.Plan(scraping: scraping, token: "", metrics: []))
-        log.start()
+        let log = try ScrapeLog(testbed, ScrapeLog.Plan(scraping, metrics: []))
+        log.start(after: .zero)
         log.recordHealthyState()
         return log.coverage
     }

@@ -12,7 +12,7 @@ extension ScenarioRunTests {
     @Test func run_isTheSame_withoutLogsAndMetrics() throws {
         let scenario = Self.loss(errors: "50%")
         let runs = try [true, false].map {
-            try scenario.run(on: scenario.makeTestbed(seed: 1, isObserved: $0))
+            try ScenarioRun(scenario.run(on: scenario.makeTestbed(seed: 1, isObserved: $0)))
         }
         expectEqual(runs[0].json, runs[1].json)
     }

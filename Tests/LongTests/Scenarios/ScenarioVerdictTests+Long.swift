@@ -102,9 +102,9 @@ extension ScenarioVerdictTests {
         (3, #"crash = "follower""#, #"that = "leader elected"  within = "20s""#, "passed"),
         (3, #"crash = "servers""#, #"that = "outage of a < 40s""#, "failed"),
         (3, #"pause = "clients""#, #"never = "outage of a > 40s""#, "failed"),
-        (3, #"pause = "clients""#, #"that = "errors of a < 1%""#, "failed"),
+        (3, #"pause = "clients""#, #"that = "errors of a = 0""#, "failed"),
         (3, #"crash = "leader""#, #"that = "outage of a < 40s""#, "passed"),
-        (3, #"crash = "servers""#, #"that = "leader elected""#, "inconclusive"),
+        (3, #"crash = "servers""#, #"that = "leader elected""#, "failed"),
         (3, #"crash = "servers"  for = "10s""#, #"that = "leader elected""#, "passed"),
     ])
     func finalHealing_satisfiesNoExpectation(servers: Int, fault: String, expectation: String, verdict: String) throws {

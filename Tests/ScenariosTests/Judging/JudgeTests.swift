@@ -10,7 +10,7 @@ import Testing
 struct JudgeTests {
     typealias Mode = Scenarios.Expectation.Mode
 
-    /// Returns the verdict's name, with the time of a failure.
+    /// Returns the verdict's name, with the time of a failure, or else the duration that would decide it.
     static func result(
         _ mode: Mode,
         _ comparison: String,
@@ -20,23 +20,18 @@ struct JudgeTests {
         let measure = comparison.hasSuffix("s") && !comparison.hasSuffix("/s") ? "slowest " : "errors "
         let expectation = Scenarios.Expectation(mode: mode, threshold: try Condition(measure + comparison).threshold)
         let judgement = Judge.judge(expectation, series, in: window)
-        expectEqual(Judge.isUndecided(expectation, series, in: window), judgement.isUndecided)
-        return judgement.isUndecided
-            ? "undecided" : judgement.failedAt.map { "failed at \($0.inSeconds.short)" } ?? judgement.verdict.name
+        if let (_, duration) = judgement.verdict.reason.cut(at: "set duration = ") {
+            return "needs " + duration.filter { $0 != "\"" }
+        }
+        return judgement.failedAt.map { "failed at \($0.inSeconds.short)" } ?? judgement.verdict.name
     }
 
     private static func samples(_ values: KeyValuePairs<Int, Int>) -> [Sample] {
         values.map { Sample(at: .seconds($0), number: Double($1)) }
     }
 
-    private static func states(_ values: KeyValuePairs<Int, Int>, until end: Int = 100) -> Series {
-        var series = Series(.states(samples(values)), completeUntil: .seconds(end))
-        series.isDelayed = true
-        return series
-    }
-
-    private static func polls(_ values: KeyValuePairs<Int, Int>) -> Series {
-        Series(.polls(samples(values)), completeUntil: .seconds(100))
+    private static func states(_ values: KeyValuePairs<Int, Int>) -> Series {
+        Series(.states(samples(values)))
     }
 
     /// One request in each second, which takes a second. An `x` is an error.
@@ -45,23 +40,13 @@ struct JudgeTests {
             let response = RequestEvent.Response(isError: outcome == "x", status: 0, took: .seconds(1), message: "")
             return [RequestEvent(at: .seconds(second)), RequestEvent(at: .seconds(second + 1), response: response)]
         }
-        var series = Series(.events(events, statistic), completeUntil: .seconds(outcomes.count))
+        var series = Series(.events(events, statistic))
         series.eventNoun = "request"
         return series
     }
 
-    private static func window(
-        _ start: Int,
-        _ end: Int,
-        isStep: Bool = false,
-        grace: Int? = nil,
-        healed: Int? = nil
-    ) -> Window {
-        var window = Window(start: .seconds(start), end: .seconds(end))
-        window.isStep = isStep
-        window.graceEnd = grace.map { .seconds($0) }
-        window.healedAt = healed.map { .seconds($0) }
-        return window
+    private static func window(_ start: Int, _ end: Int, of duration: Int = 100) -> Window {
+        Window(start: .seconds(start), end: .seconds(end), countsFrom: .seconds(start), scenarioEnd: .seconds(duration))
     }
 
     private func check(_ rows: [(Mode, String, Series, Window, String)], line: Int = #line) throws {
@@ -79,38 +64,33 @@ struct JudgeTests {
             (.never, "= 0", dip, Self.window(20, 30), "passed"),
             (.end, "= 0", dip, Self.window(0, 20), "passed"),
             (.end, "= 1", dip, Self.window(0, 20), "failed at 20"),
-            (.always, "= 1", dip, Self.window(20, 101), "undecided"),
             (.always, ">= 0", dip, Self.window(0, 30), "inconclusive"),
         ])
     }
 
-    @Test func recovery_onlyCounts_beforeTheStepEndsOrTheFaultsAreHealed() throws {
+    @Test func recovery_isFollowed_untilTheScenarioEnds() throws {
         let dip = Self.states([0: 1, 10: 0, 20: 1])
         try check([
             (.within(.seconds(10)), "= 1", dip, Self.window(0, 30), "passed"),
             (.within(.seconds(9)), "= 1", dip, Self.window(0, 30), "failed at 19"),
             (.within(.seconds(9)), "= 1", dip, Self.window(0, 12), "failed at 19"),
             (.within(.seconds(9)), "= 1", dip, Self.window(12, 30), "passed"),
-            (.within(.seconds(10)), "= 1", dip, Self.window(0, 15, isStep: true), "inconclusive"),
-            (.within(.seconds(10)), "= 1", dip, Self.window(0, 15, healed: 20), "inconclusive"),
-            (.within(.seconds(10)), "= 1", Self.states([0: 1, 10: 0], until: 20), Self.window(0, 15), "undecided"),
-            (.end, "= 1", dip, Self.window(0, 15, grace: 21), "passed"),
-            (.end, "= 1", dip, Self.window(0, 15, grace: 19), "failed at 15"),
-            (.end, "= 1", dip, Self.window(0, 15, healed: 15), "inconclusive"),
-            (.end, "= 1", Self.states([0: 0]), Self.window(0, 15, grace: 200), "undecided"),
+            (.within(.seconds(10)), "= 1", dip, Self.window(0, 15), "passed"),
+            (.within(.seconds(9)), "= 1", dip, Self.window(0, 10), "passed"),
+            (.within(.seconds(10)), "= 1", Self.states([0: 1, 10: 0]), Self.window(0, 15, of: 20), "needs 21s"),
+            (.within(.seconds(10)), "= 1", Self.states([0: 1, 10: 0]), Self.window(0, 15, of: 21), "failed at 20"),
         ])
     }
 
     @Test func polls_sayNothingAboutTheTimeBetweenThem() throws {
-        let polls = Self.polls([5: 1, 15: 0, 25: 1, 35: 1])
+        let polls = Series(.polls(Self.samples([5: 1, 15: 0, 25: 1, 35: 1])))
         try check([
             (.always, "= 1", polls, Self.window(16, 40), "passed"),
             (.always, "= 1", polls, Self.window(16, 24), "inconclusive"),
             (.within(.seconds(10)), "= 1", polls, Self.window(0, 40), "passed"),
             (.within(.seconds(9)), "= 1", polls, Self.window(0, 40), "inconclusive"),
-            (.end, "= 1", polls, Self.window(0, 20), "passed"),
-            (.end, "= 1", polls, Self.window(0, 20, isStep: true), "failed at 20"),
-            (.end, "= 1", polls, Self.window(0, 50), "undecided"),
+            (.end, "= 1", polls, Self.window(0, 20), "failed at 20"),
+            (.end, "= 1", polls, Self.window(0, 50), "passed"),
         ])
     }
 
@@ -121,7 +101,6 @@ struct JudgeTests {
             (.end, "< 40%", Self.requests(outcomes, .errorPercentage), Self.window(0, 12), "passed"),
             (.end, "= 0", Self.requests(outcomes, .errors), Self.window(0, 3), "failed at 3"),
             (.end, "= 0", Self.requests(outcomes, .errors), Self.window(6, 12), "passed"),
-            (.end, "= 0", Self.requests(outcomes, .errors), Self.window(6, 15), "undecided"),
             (.end, "= 0", Self.requests(outcomes, .errors), Self.window(6, 6), "inconclusive"),
             (.end, "<= 5", Self.requests(outcomes, .count), Self.window(0, 10), "failed at 5"),
             (.end, ">= 11", Self.requests(outcomes, .count), Self.window(0, 10), "failed at 10"),
@@ -133,38 +112,42 @@ struct JudgeTests {
         let outage = Self.requests("..xxxx........", .outage(includesWaits: false))
         try check([
             (.end, "< 4s", outage, Self.window(0, 4), "failed at 4"),
-            (.end, "< 4s", outage, Self.window(0, 4, isStep: true), "failed at 4"),
-            (.end, "< 6s", outage, Self.window(0, 4, isStep: true), "passed"),
             (.end, "< 6s", outage, Self.window(0, 4), "passed"),
-            (.end, "< 6s", outage, Self.window(0, 4, healed: 5), "inconclusive"),
-            (.end, "< 6s", Self.requests("..xxxx", .outage(includesWaits: false)), Self.window(0, 4), "undecided"),
+            (
+                .end, "< 6s", Self.requests("..xxxx", .outage(includesWaits: false)), Self.window(0, 4, of: 6),
+                "needs 9s"
+            ),
         ])
     }
 
     @Test func episode_onlyCounts_ifItBeginsInTheWindow() throws {
         let members: KeyValuePairs<Int, [String]> = [0: [], 10: ["a"], 30: ["a", "b"], 40: []]
         let samples = members.map { Sample(at: .seconds($0), number: Double($1.count), members: $1) }
-        let alerts = Series(.episodes(samples), completeUntil: .seconds(100))
+        let alerts = Series(.episodes(samples))
         try check([
             (.within(.seconds(10)), "> 0", alerts, Self.window(0, 90), "passed"),
             (.within(.seconds(9)), "> 0", alerts, Self.window(0, 90), "failed at 9"),
             (.within(.seconds(5)), "> 0", alerts, Self.window(20, 90), "inconclusive"),
             (.within(.seconds(10)), "> 0", alerts, Self.window(20, 90), "passed"),
-            (.within(.seconds(10)), "> 0", alerts, Self.window(20, 25, isStep: true), "inconclusive"),
-            (.within(.seconds(60)), "> 0", alerts, Self.window(50, 90), "undecided"),
+            (.within(.seconds(10)), "> 0", alerts, Self.window(20, 25), "passed"),
+            (.within(.seconds(60)), "> 0", alerts, Self.window(50, 90), "needs 1m51s"),
         ])
     }
 
-    @Test func safetyLimit_outlastsTheWindow() throws {
-        var holders = Self.states([0: 1, 20: 0, 30: 2])
-        holders.safetyLimit = 1
-        var converged = Self.window(0, 10)
-        converged.safetyEnd = .seconds(30)
+    @Test func requestWithoutAResponse_leavesOpenWhatItCouldChange() throws {
+        func series(_ outcomes: String, _ statistic: Series.Statistic) -> Series {
+            var series = Self.requests(outcomes, statistic)
+            series.openRequests = [(at: .seconds(3), waited: .seconds(60))]
+            return series
+        }
+
         try check([
-            (.always, "= 1", holders, Self.window(0, 10), "failed at 30"),
-            (.always, "= 1", holders, Self.window(0, 10, isStep: true), "passed"),
-            (.always, "= 1", holders, converged, "passed"),
-            (.always, ">= 1", holders, Self.window(0, 10), "passed"),
+            (.end, "= 0", series("...", .errors), Self.window(0, 3), "passed"),
+            (.end, "= 0", series("...", .errors), Self.window(0, 4), "inconclusive"),
+            (.end, "= 0", series(".x.", .errors), Self.window(0, 4), "failed at 2"),
+            (.end, "<= 9", series("...", .count), Self.window(0, 4), "passed"),
+            (.end, "< 30s", series("...", .slowest), Self.window(0, 4), "failed at 4"),
+            (.end, "< 90s", series("...", .slowest), Self.window(0, 4), "needs 1m34s"),
         ])
     }
 
@@ -210,7 +193,7 @@ struct JudgeTests {
 
             let events = changes.map { RequestEvent(at: .seconds($0.at)) }
             let states = changes.map { Sample(at: .seconds($0.at), number: Double($0.value)) }
-            let series = Series(isCount ? .events(events, .count) : .states(states), completeUntil: .seconds(50))
+            let series = Series(isCount ? .events(events, .count) : .states(states))
             func holds(_ second: Int) -> Bool {
                 let past = changes.filter { $0.at <= second }
                 return comparison.holds(isCount ? past.count { $0.at >= start } : past[past.count - 1].value, bound)

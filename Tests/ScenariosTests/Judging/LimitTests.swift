@@ -18,7 +18,7 @@ struct LimitTests {
                 switch limit.answer {
                 case .rejected(let cure): (0, cure)
                 case .obstacle: (1, nil)
-                case .noticed(let effect, _, _), .lasting(let effect): (2, effect)
+                case .noticed(let effect, _, _): (2, effect)
                 case .harmless(let reason): (3, reason)
                 }
             tables[table].append("| \(limit.name) | \(limit.difference) |" + (answer.map { " \($0). |" } ?? ""))

@@ -11,6 +11,7 @@ struct CallerTests {
         try Scenario(
             parsing: """
                 clients = 3
+                duration = "55s"
                 instances "web" { count = \(count) }
                 load "shop" { callers = 10  service = "web"  rate = "2/s"  \(load) }
                 step { at = "5s"  crash = "web-1"  for = "40s" }

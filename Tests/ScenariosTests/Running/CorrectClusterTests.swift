@@ -63,18 +63,18 @@ struct CorrectClusterTests {
     }
 
     @Test(arguments: [
-        #"that = "leader elected""#,
-        #"that = "elections >= 1""#,
-        #"at = "121s"  that = "leader elected"  within = "1m""#,
-        #"at = "1m"  journal = { match = { path = "/v1/kv/a/*"  status = 200 }  at_least = 1 }"#,
+        (#"that = "leader elected""#, "failed"),
+        (#"that = "elections >= 1""#, "failed"),
+        (#"at = "1m"  journal = { match = { path = "/v1/kv/a/*"  status = 200 }  at_least = 1 }"#, "failed"),
+        (#"at = "121s"  that = "leader elected"  within = "1m""#, "inconclusive"),
     ])
-    func recoveryByTheHealing_isInconclusive(expectation: String) throws {
+    func recoveryByTheHealing_doesNotCount(expectation: String, verdict: String) throws {
         let load = #"load "a" { writers = 20  keys = "a/"  rate = "1/s" }"#
         let run = try run(load, #"step { at = "5s"  crash = "s2,s3" }"#, "expect { \(expectation) }")
-        expectEqual(run.verdict.name, "inconclusive", "\(run)")
+        expectEqual(run.verdict.name, verdict, "\(run)")
     }
 
-    /// With these seeds, the election comes more than ten seconds after the crash, when the steps have ended.
+    /// With these seeds, the election comes more than ten seconds after the crash.
     @Test(arguments: [("leader", 0, "failed"), ("leader", 1, "passed"), ("servers", 0, "passed")], [2, 5] as [UInt64])
     func election_counts_whenTheLastStepHasCausedIt(row: (String, Int, String), seed: UInt64) throws {
         let (crashed, elections, verdict) = row

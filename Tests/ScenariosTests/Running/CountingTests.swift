@@ -24,24 +24,15 @@ struct CountingTests {
         expect(run.description, contains: "due but not sent")
     }
 
-    @Test(arguments: [
-        #"duration = "20s"  step { fail = "acl-not-found"  for = "10s" }"#,
-        #"step { fail = "acl-not-found"  for = "10s" }"#,
-    ])
-    func percentage_countsNothingAfterTheScenariosEnd(_ steps: String) throws {
-        let run = try Scenario(
-            parsing: #"load "a" { readers = 20  keys = "a/" } "# + steps + #" expect { that = "errors of a < 40%" }"#
-        ).run()
+    @Test func percentage_countsNothingAfterTheScenariosEnd() throws {
+        let text = """
+            duration = "20s"
+            load "a" { readers = 20  keys = "a/" }
+            step { fail = "acl-not-found"  for = "10s" }
+            expect { that = "errors of a < 40%" }
+            """
+        let run = try Scenario(parsing: text).run()
         expect(run.verdict.isFailure, "\(run)")
-    }
-
-    @Test func evidence_doesNotDependOnOtherExpectations() throws {
-        let text = #"load "a" { writers = 1  keys = "a/" } step { crash = "leader" } expect { always = "index >= 1" } "#
-        let others = #"expect { that = "leader elected"  within = "1m" } expect { always = "slowest of a < 1m" }"#
-        try expectEqual(
-            Scenario(parsing: text + others).run().checks[0].verdict,
-            Scenario(parsing: text).run().checks[0].verdict
-        )
     }
 
     @Test func report_showsTheEventsBeforeEachFailure() throws {
@@ -58,6 +49,7 @@ struct CountingTests {
     @Test func slowResponses_countInPercentiles_butAreNoErrors() throws {
         let text = """
             servers = 1
+            duration = "20s"
             load "a" { readers = 1  keys = "a/"  rate = "2/s" }
             step { at = "2s"  pause = "servers"  for = "8s" }
             expect { that = "errors of a = 0" }
@@ -84,7 +76,7 @@ struct CountingTests {
             (#"during = "down"  that = "instances of web = 2""#, "passed"),
             (#"during = "down"  that = "instances of web = 3""#, "failed"),
             (#"during = "down"  that = "instances of web = 3"  within = "5s""#, "failed"),
-            (#"during = "down"  that = "instances of web = 3"  within = "3m""#, "inconclusive"),
+            (#"during = "down"  that = "instances of web = 3"  within = "3m""#, "passed"),
             (#"during = "down"  never = "no leader""#, "passed"),
             (#"during = "down"  that = "errors of a = 0""#, "passed"),
             (#"during = "down"  that = "elections = 0""#, "passed"),

@@ -28,7 +28,7 @@ struct ReceiverTests {
         (#"never = "calls of pager > 0""#, "failed"),
         (#"during = "quiet"  never = "calls of pager > 0""#, "passed"),
         (#"during = "quiet"  that = "calls of pager > 0"  within = "10s""#, "failed"),
-        (#"during = "quiet"  that = "calls of pager > 0"  within = "1m""#, "inconclusive"),
+        (#"during = "quiet"  that = "calls of pager > 0"  within = "1m""#, "passed"),
         (#"after = "write"  that = "calls of pager > 0"  within = "1s""#, "passed"),
         (#"after = "calls of pager > 0"  never = "calls of pager > 0""#, "passed"),
         (#"that = "calls of pager containing 'POST /a' and \"Key\":\"k\" = 1""#, "passed"),
@@ -59,8 +59,8 @@ struct ReceiverTests {
         expect(run.description, contains: #"in a control run without the step "write""#)
     }
 
-    @Test(arguments: [("{}", 1, "passed"), ("{}", 2, "failed"), ("{ pages = false }", 2, "failed")])
-    func lowerLimit_onlyCountsTheCallsOfItsStep(
+    @Test(arguments: [("{}", 1, "passed"), ("{}", 2, "failed"), ("{ pages = false }", 2, "passed")])
+    func lowerLimit_onlyCountsTheCallsOfItsStep_ifTheReceiverPages(
         fields: String,
         count: Int,
         verdict: String

@@ -9,7 +9,7 @@ import Testing
 
 struct ScenarioRunTests {
     static func loss(errors limit: String) -> Scenario {
-        Scenario("The leader dies.", servers: 3, clients: 1) {
+        Scenario("The leader dies.", servers: 3, clients: 1, duration: .seconds(35)) {
             Load("orders", .writers(3, keys: "orders/", rate: .perSecond(2)))
             Load("readers", .readers(2, keys: "orders/", .consistent))
             Step(named: "loss", at: .seconds(5), .fault(.crash(.leader)), for: .seconds(20))
@@ -36,7 +36,7 @@ struct ScenarioRunTests {
             let scenario = try Scenario(named: "split-brain")
             let own = try scenario.makeTestbed(seed: 1)
             testbed = own
-            expect(try scenario.run(on: own).passed)
+            expect(try ScenarioRun(scenario.run(on: own)).passed)
         }
 
         expectNil(testbed)
@@ -239,18 +239,8 @@ struct ScenarioRunTests {
             """#
         let run = try Scenario(parsing: file).run()
 
-        try expectGreaterThan(require(run.healedAt), .seconds(50))
-        expectEqual(run.description.contains("still being deployed or starting"), !finishes)
-    }
-
-    @Test func percentage_isInconclusive_ifADeploymentNeverFinishes() throws {
-        let file = #"""
-            instances "web" { count = 2  starts_in = "1h" }
-            load "shop" { callers = 1  service = "web"  rate = "6/m" }
-            step { deploy = "web" }
-            expect { that = "errors of shop < 50%" }
-            """#
-        try expect(Scenario(parsing: file).run().verdict.reason, contains: "still being deployed or starting")
+        expectGreaterThan(run.duration, .seconds(110))
+        expectEqual(run.description.contains("had not finished ten minutes after the last step"), !finishes)
     }
 
     @Test(arguments: [#"restart = "web-1""#, #"crash = "web-1"  for = "10s""#])
@@ -272,19 +262,6 @@ struct ScenarioRunTests {
             expect { always = "holders of jobs <= 1" }
             """#
         try expect(Scenario(parsing: file).run().verdict.reason, contains: "got 2")
-    }
-
-    @Test(arguments: ["requests of shop < 100", "errors of shop < 20%"])
-    func sessionOfALocker_doesNotWithdrawALimit_onOtherClients(condition: String) throws {
-        let file = #"""
-            instances "web" { count = 1 }
-            load "shop" { callers = 1  service = "web" }
-            load "jobs" { lockers = 2  lock = "jobs" }
-            step { at = "60s"  crash = "web" }
-            expect { that = "\#(condition)" }
-            """#
-        let run = try Scenario(parsing: file).run()
-        expect(run.passed, "\(run)")
     }
 
     @Test(arguments: ["missing of fleet = 0", "instances of web = 1"])

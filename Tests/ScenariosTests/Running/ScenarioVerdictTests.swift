@@ -161,7 +161,7 @@ struct ScenarioVerdictTests {
         (#"journal = { match = { agent = "c1"  method = "DELETE" }  exactly = 0 }"#, "passed"),
         (#"journal = { match = { agent = "c2" }  exactly = 0 }"#, "passed"),
         (#"journal = { match = { path = "/v1/health/*"  status = 500 }  exactly = 0 }"#, "inconclusive"),
-        (#"journal = { match = { path = "/v1/kv/*"  status = 500 }  exactly = 0 }"#, "passed"),
+        (#"journal = { match = { path = "/v1/session/*"  status = 500 }  exactly = 0 }"#, "passed"),
         (#"that = "requests of /v1/kv/color = 0""#, "passed"),
     ])
     func checkOfRequests_countsOnlyWhatItIsAbout(expectation: String, verdict: String) throws {

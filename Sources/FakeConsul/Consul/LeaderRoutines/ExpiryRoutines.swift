@@ -156,9 +156,6 @@ final class TokenExpiry: LeaderRoutine {
             return
         }
 
-        for token in batch {
-            leader.report(Expiry(subject: .token, agent: nil, since: token.createTime))
-        }
         leader.propose(.acl(ACLCommand(deleted: batch.map(\.accessorID))), owner: self) { routine, outcome in
             if case .success = outcome {
                 routine.scheduleNext()

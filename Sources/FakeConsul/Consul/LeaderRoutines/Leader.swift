@@ -72,8 +72,6 @@ protocol Leader: AnyObject {
     func propose(_ command: Command, then completion: @escaping Completion<CommandResult>)
     /// Destroys an expired session. Failed attempts are retried, even after the leadership has ended.
     func invalidate(session id: String)
-    /// Tells an observer of the simulation, if there is one.
-    func report(_ expiry: Expiry)
 
     // MARK: Servers
 

@@ -288,9 +288,6 @@ extension LocalAgent {
         switch runner.kind {
         case .ttl:
             log(.warn, "Check missed TTL, is now critical", ["check": run.checkID])
-            if state.check(run.checkID)?.status != .critical {
-                emit(.expired(.check(id: run.checkID), since: now - runner.type.ttl))
-            }
             state.update(check: run.checkID, status: .critical, output: runner.expiredOutput, at: now)
         case .alias:
             runAliasCheck(runner, at: now)

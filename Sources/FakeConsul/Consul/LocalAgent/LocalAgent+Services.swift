@@ -336,12 +336,6 @@ extension LocalAgent {
                 continue
             }
 
-            if let runner = runners[id, .ttl], entry.check.map(runner.hasExpired) == true {
-                emit(.expired(.check(id: id), since: since - runner.type.ttl))
-            } else {
-                emit(.expired(.service(id: serviceID), since: since))
-            }
-
             remove(service: serviceID)
             log(
                 .info,

@@ -211,8 +211,6 @@ indirect enum LocalEffect: Sendable {
     case cancelProbe(CheckRun)
     /// Wake the blocking queries on the agent's services, and those on this service if there is one.
     case touch(service: String?)
-    /// A check or a service has run out of time. See `Expiry`.
-    case expired(Expiry.Subject, since: Instant)
     case log(LogLevel, AgentLog.Line)
     case file(LocalFile)
 }

@@ -21,7 +21,7 @@ struct HistoryReader {
     }
 
     /// Writes everything that is new since the last call.
-    mutating func write(_ history: History, of cluster: Cluster, to json: inout JSONWriter) {
+    mutating func write(_ history: ClusterHistory, of cluster: Cluster, to json: inout JSONWriter) {
         history.updateLinks(of: cluster)
         history.updateClients(of: cluster)
         json.object { json in
@@ -68,7 +68,7 @@ struct HistoryReader {
     /// Writes each state as `[agent, since, state, term]`, followed by the preferred server for a client agent. The
     /// service instances among them are written first, because they may be new or have new addresses.
     private mutating func writeStates(
-        _ history: History,
+        _ history: ClusterHistory,
         of cluster: Cluster,
         to json: inout JSONWriter
     ) {
@@ -147,7 +147,7 @@ struct HistoryReader {
     }
 
     /// Writes the changes of the links as `[since, [[from, to, change]]]`.
-    private mutating func writeLinks(_ history: History, to json: inout JSONWriter) {
+    private mutating func writeLinks(_ history: ClusterHistory, to json: inout JSONWriter) {
         json.array("links") { json in
             for (since, changed) in history.links where seenLinks.map({ since > $0 }) ?? true {
                 json.list(seconds(since), changed)

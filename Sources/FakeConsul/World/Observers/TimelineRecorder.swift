@@ -159,7 +159,7 @@ package final class TimelineRecorder {
     }
 
     /// Returns the timeline with the data for its diagram.
-    func details(with history: History) -> Details {
+    func details(with history: ClusterHistory) -> Details {
         var json = JSONWriter()
         var reader = HistoryReader(from: start)
         reader.write(history, of: cluster, to: &json)

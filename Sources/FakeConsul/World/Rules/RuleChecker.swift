@@ -38,7 +38,8 @@ package final class RuleChecker {
 
     /// The time for a client's back-off, in addition to its own intervals. Kubernetes has the longest, five minutes.
     package let retryTime = Duration.seconds(330)
-    package let maxRecoveryTime = Duration.seconds(1_200)
+    /// The time after a fault by which a dead watch is overdue, even one with Consul's longest wait of ten minutes.
+    package static let maxRecoveryTime = Duration.seconds(1_200)
     /// The longest blocking query whose end a run without faults waits for. A test decides its own duration.
     private(set) var maxAwaitedWait = Duration.zero
     package private(set) var options: Options
@@ -381,7 +382,7 @@ package final class RuleChecker {
         recoveryStart = began
 
         let unmet = unmet
-        let end = began + maxRecoveryTime
+        let end = began + Self.maxRecoveryTime
         guard !unmet.isEmpty, now < end else { return nil }
 
         let hasPermanentFault = cluster.faults.active.contains { fault in
@@ -392,6 +393,17 @@ package final class RuleChecker {
         guard !hasPermanentFault, let next = deadlines.min() else { return nil }
 
         return max(.seconds(1), min(next - now, (now - began) / 4).roundedDown(to: .seconds(1)))
+    }
+
+    /// Ends the observation now. `findings` then also lists the obligations that are not overdue, as not checked.
+    ///
+    /// - Returns: those that become violations if the clients go on as they are, although Consul is healthy.
+    package func endRecovery() -> [(rule: ClientRule, problem: String, deadline: Instant)] {
+        recoveryStart = now
+        guard !isInOutage else { return [] }
+
+        let possible = unmet.filter { severity(of: $0) == .violation }
+        return possible.map { ($0.rule, $0.problem, deadline(of: $0)) }.filter { $0.deadline > now }
     }
 
     /// Records that the data has been unusual, so that the clients need another recovery.
@@ -456,7 +468,8 @@ package final class RuleChecker {
         guard now >= deadline, let severity = severity(of: obligation) else {
             guard recoveryStart != nil, obligation.isOfLiveProcess else { return nil }
 
-            let reason = isInOutage ? "Consul has not recovered" : "its own intervals outlast the run"
+            let reason =
+                isInOutage ? "Consul has not recovered; end the fault earlier" : "its time to recover outlasts the run"
             return RuleFinding(obligation.rule, .notChecked, "\(obligation.problem), but \(reason)")
         }
 

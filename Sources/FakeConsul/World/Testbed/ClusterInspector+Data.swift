@@ -24,14 +24,6 @@ extension ClusterInspector {
         package let isCritical: Bool
     }
 
-    /// Identifies one copy of a check.
-    package struct CheckKey: Hashable, Sendable {
-        let agent: Int
-        let id: String
-        /// False if it is the catalog's copy.
-        let isLocal: Bool
-    }
-
     /// The names of the agents' nodes, by the number of the agent.
     package var nodeNames: [String] { cluster.agents.map(\.identity.nodeName) }
 
@@ -72,63 +64,23 @@ extension ClusterInspector {
         }
     }
 
-    /// Returns the longest time that Consul can take to act if the programs of an agent stop working: until a check
-    /// fails, or until a session has expired and its locks are free again.
-    package func expiryTime(at agent: Int) -> Duration {
-        let agent = cluster.agents[agent]
-        // A longer TTL belongs to a check whose status is set by hand.
-        let ofChecks = agent.local.runners.all.map(\.type).compactMap { check -> Duration? in
-            guard max(check.ttl, check.interval) <= .seconds(3_600) else { return nil }
-            return max(check.ttl, check.interval * min(max(1, check.failuresBeforeCritical), 1_000))
+    /// The longest time that Consul can take to act if a client stops working: until a check fails, or until a session
+    /// has expired and its locks are free again.
+    package var longestExpiry: Duration {
+        // A TTL of years belongs to a check whose status is only set by hand.
+        let checks = cluster.agents.flatMap { $0.local.runners.all.map(\.type) }
+        let ofChecks = checks.filter { max($0.ttl, $0.interval) < .seconds(365 * 86_400) }.map { check in
+            max(check.ttl, check.interval * min(max(1, check.failuresBeforeCritical), 100))
         }
 
-        let sessions = cluster.newestStore(of: agent.identity.datacenter)?.sessions.all ?? []
-        let ofSessions = sessions.filter { $0.node == agent.identity.nodeName }.map { session -> Duration in
+        let datacenters = cluster.serverAgents.map(\.identity.datacenter).unique
+        let sessions = datacenters.flatMap { cluster.newestStore(of: $0)?.sessions.all ?? [] }
+        let ofSessions = sessions.map { session -> Duration in
             // Consul waits for twice the TTL. Without a TTL, gossip has to notice the failure.
             let expiry = max((session.ttlDuration ?? .zero) * 2, .seconds(20))
             return expiry + max(.zero, min(session.lockDelay, Session.maxLockDelay))
         }
         return (ofChecks + ofSessions).max() ?? .zero
-    }
-
-    /// Returns the IDs of the sessions of an agent's node.
-    package func sessions(of agent: Int) -> [String] {
-        let identity = cluster.agents[agent].identity
-        return cluster.newestStore(of: identity.datacenter)?.sessions.onNode(identity.nodeName).map(\.id) ?? []
-    }
-
-    /// Returns the statuses of some agents' checks, at the agents themselves and in the catalog.
-    package func checkStatuses(of agents: [Int]) -> [CheckKey: HealthStatus] {
-        var statuses: [CheckKey: HealthStatus] = [:]
-        for agent in agents {
-            let identity = cluster.agents[agent].identity
-            for check in cluster.agents[agent].local.state.allChecks {
-                statuses[CheckKey(agent: agent, id: check.id, isLocal: true)] = check.status
-            }
-            for check in cluster.newestStore(of: identity.datacenter)?.catalog.checks(onNode: identity.nodeName) ?? [] {
-                statuses[CheckKey(agent: agent, id: check.value.id, isLocal: false)] = check.value.status
-            }
-        }
-        return statuses
-    }
-
-    /// The checks that don't pass, apart from those that are only critical until their first probe.
-    package var failingChecks: Set<CheckKey> {
-        let failing = checkStatuses(of: Array(cluster.agents.indices)).filter { key, status in
-            let local = cluster.agents[key.agent].local
-            let awaitsProbe =
-                local.runners[key.id]?.isProbed == true && local.state.checks[key.id]?.criticalSince == nil
-            return status == .critical ? !awaitsProbe : status != .passing
-        }
-        return Set(failing.keys)
-    }
-
-    /// Returns true if a lock-delay is running in an agent's datacenter.
-    package func hasLockDelay(near agent: Int) -> Bool {
-        guard let delays = cluster.newestStore(of: cluster.agents[agent].identity.datacenter)?.kv.lockDelays else {
-            return false
-        }
-        return delays.periods.keys.contains { delays.end(for: $0, at: cluster.now) != nil }
     }
 
     /// Returns true if the catalog has an agent's node name with another node ID, so that the agent has not updated it.

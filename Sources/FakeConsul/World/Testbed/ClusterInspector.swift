@@ -220,6 +220,8 @@ package struct ClusterInspector {
         }
     }
 
+    package var hasActiveFaults: Bool { !cluster.faults.active.isEmpty || !cluster.faults.restarts.isEmpty }
+
     package func isActive(_ fault: FaultID) -> Bool {
         cluster.faults[fault] != nil
     }

@@ -20,6 +20,8 @@ package final class JournalInspector {
         cluster.journal.testsSimulatedClients = false
     }
 
+    package var testsSimulatedClients: Bool { cluster.journal.testsSimulatedClients }
+
     /// Declares that no client uses a real socket, so that the journal has all refused connections.
     package func assumeNoSockets() {
         cluster.journal.hasAllRefusals = true
@@ -95,13 +97,11 @@ package final class JournalInspector {
             .map(\.at)
     }
 
-    /// Returns the time of the first request of these processes that has no response, and is no blocking query.
-    ///
-    /// - Parameter processes: nil stands for any other code under test.
-    package func oldestOpenRequest(of processes: [String?]) -> Instant? {
-        cluster.journal.openRecords.lazy.filter {
-            $0.parkedAt == nil && $0.endedAt == nil && $0.isUnderTest && processes.contains($0.process)
-        }.map(\.at).min()
+    /// The requests of the code under test that have no response, and are no blocking queries.
+    package var openRequests: [(at: Instant, process: String?)] {
+        cluster.journal.openRecords.filter { $0.parkedAt == nil && $0.endedAt == nil && $0.isUnderTest }.map {
+            ($0.at, $0.process)
+        }
     }
 
     /// Returns the calls to service instances after this number that the journal still has.

@@ -93,8 +93,6 @@ final class TestLeader: MeshLeader {
         propose(.session(.delete(id: id)))
     }
 
-    func report(_ expiry: Expiry) {}
-
     func log(_ level: LogLevel, _ line: @autoclosure () -> AgentLog.Line) {
         logged.append(line().message)
     }

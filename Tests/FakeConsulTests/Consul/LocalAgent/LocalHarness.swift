@@ -116,7 +116,7 @@ final class LocalHarness {
             files.append(file)
         case .log(_, let line):
             lines.append(line)
-        case .readAlias, .readServiceConfig, .cancelProbe, .touch, .expired:
+        case .readAlias, .readServiceConfig, .cancelProbe, .touch:
             break
         }
     }

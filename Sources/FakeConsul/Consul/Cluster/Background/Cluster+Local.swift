@@ -93,8 +93,6 @@ extension Cluster {
                 if let service {
                     parked.touch(.local(agent: agent.number, service: service))
                 }
-            case .expired(let subject, let since):
-                onExpiry?(Expiry(subject: subject, agent: agent.number, since: since))
             case .log(let level, let line):
                 log(level, line, of: agent)
             case .file(let file):

@@ -77,7 +77,6 @@ package final class Cluster {
     private var observers: [(Cluster, Observation) -> Void] = []
     private(set) var trace: Trace<Observation>
     var periodicCalls = PeriodicCalls()
-    var onExpiry: ((Expiry) -> Void)?
 
     /// How far the cluster may run ahead of a running clock, so that clients need not wait for calls between agents.
     /// The lead does not accumulate across requests, because TTLs would otherwise expire early under load.

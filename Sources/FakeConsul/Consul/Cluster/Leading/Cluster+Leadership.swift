@@ -312,10 +312,6 @@ extension Leadership: Leader {
         cluster.invalidate(session: id, on: agent, server)
     }
 
-    func report(_ expiry: Expiry) {
-        cluster.onExpiry?(expiry)
-    }
-
     func log(_ level: LogLevel, _ line: @autoclosure () -> AgentLog.Line) {
         cluster.log(level, line(), of: agent)
     }

@@ -12,13 +12,6 @@ extension Cluster {
     func invalidate(session id: String, on agent: Agent, _ server: Server) {
         guard links[agent.machine] == .running else { return }
 
-        if let onExpiry, let session = server.store.sessions[id], let ttl = session.ttlDuration {
-            let owner = agentsByNode[CatalogKey.of(session.node)]?.first {
-                agents[$0].identity.datacenter == agent.identity.datacenter
-            }
-            let key = server.store.kv.keys(heldBy: id).first
-            onExpiry(Expiry(subject: .session(key: key?.text), agent: owner, since: now - ttl * 2))
-        }
         server.pendingInvalidations += 1
         invalidate(session: id, on: agent, attempt: 1, since: now)
     }

@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+
+extension History {
+    /// Collects the history of a run whose scenario has ended. It lacks the results of the user's commands.
+    init(of run: RunningScenario) {
+        let resolved = run.resolved
+        self.init(
+            end: run.end ?? run.now,
+            ending: run.ending,
+            steps: run.steps.times,
+            firstElection: run.timeline.elections.first?.at
+        )
+        for condition in resolved.expectationStarts.compactMap(\.condition) {
+            triggers[condition.text] = run.sources[condition].series
+        }
+
+        let limits = LimitLog(run)
+        for index in resolved.expectations.indices {
+            guard let window = Window(resolved.period(of: index), in: self) else { continue }
+            observations[index] = run.observation(for: index, in: window, limits)
+        }
+    }
+
+    /// Adds the gaps that the rules of a real Prometheus cause in the counts of pages and calls.
+    mutating func addGaps(of alerts: AlertSummary, in run: RunningScenario) {
+        for case (let index, let expected?) in run.resolved.expectations.enumerated() {
+            guard let source = run.sources[expected.condition] as? any PagingSource,
+                let window = Window(run.resolved.period(of: index), in: self)
+            else { continue }
+
+            let pages = source.pages.filter { window.counts($0.at - run.startedAt) }
+            add(alerts.gaps(of: expected.condition, expected.expectation, pages: pages), to: index)
+        }
+    }
+}
+
+extension RunningScenario {
+    fileprivate func observation(for index: Int, in window: Window, _ limits: LimitLog) -> History.Observation? {
+        switch scenario.expectations[index].assertion {
+        case .that, .always, .never:
+            return resolved.expectations[index].map { .series(series(for: $0, in: window, limits)) }
+        case .journal(let match, let expectation):
+            // The journal has its own judge, which the Swift API and the control API share.
+            let verdict = testbed.journal.verify(JournalCheck(restrict(match, to: window), expectation)).verdict
+            return .outcome(limits.outcome(verdict, at: window.end, dependingOn: [.programs, .requests]))
+        case .rules(let exceptions):
+            return programs?.checkRules(without: exceptions, limits).map(History.Observation.outcome)
+        case .command:
+            return nil
+        }
+    }
+
+    private func series(
+        for expected: ResolvedScenario.ExpectedCondition,
+        in window: Window,
+        _ limits: LimitLog
+    ) -> Series {
+        let source = sources[expected.condition]
+        let own = source.gaps(for: expected.expectation, in: window)
+        let ofLimits = limits.gaps(for: source.inputs, in: window)
+
+        var series = source.series
+        // The first gap is shown, and a source of pages knows the cure for a limit.
+        series.gaps = source is any PagingSource ? lackOfStep(for: expected) + own + ofLimits : ofLimits + own
+        return series
+    }
+}

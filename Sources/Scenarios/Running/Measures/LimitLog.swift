@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+
+/// The limits that a run has met, as gaps of the series that they can have falsified.
+struct LimitLog {
+    let encounters: [LimitEncounter]
+
+    private let origin: Instant
+    /// The times at which a step or a random fault has given the programs a new reason to fail.
+    private let causes: [Duration]
+    private let hasPrograms: Bool
+
+    /// Later than the end of any run.
+    private static let never = Duration.seconds(Int32.max)
+
+    init(_ run: RunningScenario) {
+        let testbed = run.testbed
+        var found = (run.programs?.encounters ?? []).filter { encounter in
+            switch encounter.limit {
+            // The programs may take their time until the scenario starts.
+            case .computing, .computingInService: encounter.period.map { $0.upperBound >= run.startedAt } == true
+            // It only explains a missing page.
+            case .leftoverFiles: false
+            default: true
+            }
+        }
+
+        let skippedCheck = testbed.skippedHealthCheck
+        found += testbed.isolatedCall.map { [LimitEncounter(.outsideCall, $0.text, at: $0.at)] } ?? []
+        found += skippedCheck.map { [LimitEncounter(.skippedCheck, $0)] } ?? []
+        found += testbed.healthCheckGaps.filter { $0 != skippedCheck }.prefix(1).map {
+            LimitEncounter(.unknownTarget, $0)
+        }
+        found += testbed.watchGaps.prefix(1).map { LimitEncounter(.watchHandlers, $0) }
+        found += run.settingsWithoutEffect.map { [LimitEncounter(.settings, $0)] } ?? []
+
+        encounters = found
+        origin = run.startedAt
+        causes = (run.timeline.steps.map(\.at) + run.timeline.randomFaults.map(\.entry.at)).sorted()
+        hasPrograms = !run.scenario.programs.isEmpty
+    }
+
+    func gaps(for inputs: Limit.Inputs, in window: Window) -> [Gap] {
+        encounters.compactMap { gap(of: $0, for: inputs, in: window) }
+    }
+
+    private func gap(of encounter: LimitEncounter, for inputs: Limit.Inputs, in window: Window) -> Gap? {
+        let period = encounter.period.map { ($0.lowerBound - origin)...($0.upperBound - origin) }
+        switch encounter.limit.answer {
+        case .obstacle where inputs.contains(.programs):
+            let start = period?.lowerBound ?? .zero
+            var gap = Gap(.failure, encounter)
+            gap.trial = start..<(causes.first { $0 > start } ?? Self.never)
+            return gap
+        case .noticed(_, let affected, var results) where !affected.isDisjoint(with: inputs):
+            // Only an encounter in the window can have hidden a violation.
+            if let period, !results.contains(.failure),
+                period.upperBound < window.start || period.lowerBound >= window.end
+            {
+                return nil
+            }
+            if encounter.limit == .unknownTarget, !hasPrograms {
+                results = .all
+            }
+
+            var gap = Gap(results, encounter)
+            gap.margin = encounter.lostTime
+            return gap
+        case .obstacle, .noticed, .rejected, .harmless:
+            return nil
+        }
+    }
+
+    /// Returns the result of a check of the whole run, with the gaps that can have decided it.
+    func outcome(_ verdict: Verdict, at time: Duration, dependingOn inputs: Limit.Inputs) -> Outcome {
+        let window = Window(start: .zero, end: Self.never, countsFrom: nil, scenarioEnd: Self.never)
+        return Outcome(verdict: verdict, at: time, gaps: gaps(for: inputs, in: window))
+    }
+}

@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+
+/// The result of one run of a scenario.
+public struct ScenarioRun: Sendable {
+    /// The scenario that was run.
+    public var scenario: Scenario { record.scenario }
+    /// The seed of the run. The same seed gives the same run, unless a search has chosen its random faults.
+    public var seed: UInt64 { record.seed }
+    /// The servers' `performance.raft_multiplier`. Elections, and the outages that they cause, scale with it.
+    public var raftMultiplier: Int { record.raftMultiplier }
+    /// The time at which the scenario has ended. As the scenario's `duration`, it gives the same run.
+    public var duration: Duration { record.history.end }
+    /// A hash of everything that happened in the cluster.
+    public var traceHash: String { record.traceHash }
+
+    /// The failed expectations, with the measured values; empty if the run passed or lacks evidence.
+    public var failures: [String] {
+        switch problem {
+        case (.aborted, let reason)?: violations.map(\.text) + [reason]
+        case (_, let reason)?: violations.map(\.text) + ["did not converge: \(reason)"]
+        case nil: violations.map(\.text)
+        }
+    }
+
+    /// True if the ``verdict`` is a pass.
+    public var passed: Bool { verdict.isPass }
+
+    /// True if a step could not be executed, or the scenario is too large. An earlier failure takes precedence.
+    public var isAborted: Bool { problem?.kind == .aborted && violations.isEmpty }
+
+    /// True to report inconclusive checks to JUnit as skipped, and not as errors.
+    public var allowsInconclusive = false
+    /// The verdict of the search that found this run; nil if a run failed, or all passed without random faults.
+    package var searchVerdict: Verdict?
+    /// See `SharedSearch`.
+    package var notes: [String] = []
+    /// A sentence that says whether a failure has repeated in a second run; nil if there was none.
+    package var repetition: String?
+    /// True if a check is undecided although there was something to observe, so that it may hide a violation.
+    var lacksData: Bool {
+        record.invariantChecks.contains { !$0.verdict.isPass }
+            || checks.contains { !$0.verdict.isPass && ($0.hasMetLimit || record.hasJournalOverflowed) }
+    }
+    /// The findings that don't change the verdict.
+    private(set) var warnings: [String] = []
+
+    private(set) var record: FinishedRun
+    /// The reason why the run was aborted or did not converge; nil otherwise.
+    var problem: FinishedRun.Problem? { record.problem }
+    var timeline: Timeline { record.timeline }
+    /// Nil without programs.
+    var code: CodeReport? { record.code }
+    /// All failures with their times, in order.
+    var violations: [Violation] {
+        let texts = zip(scenario.expectations, checks).compactMap { expectation, check in
+            check.failedAt.map {
+                (what: expectation.text, text: "\(expectation.text) (\(check.verdict.reason))", at: $0)
+            }
+        }
+        return (texts + findings).sorted { $0.at < $1.at }
+    }
+    var findings: [Violation] { record.findings }
+    /// The times whose chains of events the report shows: those of the first failures. Without a failure, it is
+    /// the time of the first withdrawn failure, or else the run's end.
+    var explainedTimes: [Duration] {
+        guard violations.isEmpty else { return Array(violations.map(\.at).unique.prefix(Self.maxChains)) }
+        return [(checks.compactMap(\.withdrawnAt) + record.withdrawnTimes).min() ?? duration]
+    }
+    /// After a search that has passed, each is from the run in which it came closest to failing.
+    var checks: [Judgement]
+    /// The checks besides the expectations. Violated invariants are in `findings` instead.
+    var otherChecks: [Check] {
+        let builtIn = problem == nil ? record.invariantChecks + record.coverageChecks : []
+        return builtIn + (searchVerdict.map { [Check(name: "the seeds", verdict: $0)] } ?? [])
+    }
+    /// The settings that repeat the run.
+    package var settings: RunSettings { RunSettings(record.faults.schedule) }
+
+    private static let maxChains = 8
+
+    /// Judges a run.
+    init(_ run: FinishedRun) {
+        record = run
+        checks = Judge.judge(run.resolved, by: run.history)
+
+        warnings = (checks.flatMap(\.warnings) + run.warnings).unique
+        let reasons = allChecks.map(\.verdict.reason) + [problem?.reason ?? ""]
+        for remark in run.remarks where !(warnings + reasons).contains(where: { $0.contains(remark) }) {
+            warnings.append(remark)
+        }
+
+        let (times, focus) = (passed ? [] : explainedTimes, violations.first?.at ?? duration)
+        record.code?.explain(times, focus: focus, healedAt: run.healedAt)
+    }
+}
