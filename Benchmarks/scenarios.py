@@ -47,19 +47,18 @@ def compare_clocks(binary):
             print(f"| {name} | {times} | {status}, {real_status} |", flush=True)
 
 
-def cpu_time(binary, file):
+def cpu_time(binary, name):
     before = os.times()
-    run(binary, [file])
+    run(binary, [name])
     return sum(os.times()[2:4]) - sum(before[2:4])
 
 
 def compare_builds(new, old):
-    """Runs the built-in scenarios of the old build with both, and keeps each one's best round."""
+    """Runs the built-in scenarios of both builds, and keeps each one's best round."""
     totals = {new: 0, old: 0}
     for line in subprocess.check_output([old, "scenario", "list"], text=True).splitlines():
-        with tempfile.NamedTemporaryFile(suffix=".hcl") as file:
-            subprocess.run([old, "scenario", "show", line.split()[0]], stdout=file, check=True)
-            rounds = [[cpu_time(binary, file.name) for binary in totals] for _ in range(ROUNDS)]
+        name = line.split()[0]
+        rounds = [[cpu_time(binary, name) for binary in totals] for _ in range(ROUNDS)]
         for binary, times in zip(totals, zip(*rounds)):
             totals[binary] += min(times)
     print(f"CPU time: {totals[new]:.1f} s of {totals[old]:.1f} s, {totals[new] / totals[old]:.2f}")
