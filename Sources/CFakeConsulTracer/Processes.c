@@ -149,7 +149,7 @@ struct launch {
     const char *path;
     char *const *arguments;
     char *const *environment;
-    int output;
+    int output, errors;
     struct sock_fprog filter;
     /// A pipe on which the child waits until it is traced.
     int gate[2];
@@ -176,7 +176,7 @@ static int run_child(void *argument) {
     }
 
     dup2(launch->output, STDOUT_FILENO);
-    dup2(launch->output, STDERR_FILENO);
+    dup2(launch->errors, STDERR_FILENO);
     close(STDIN_FILENO);
     open("/dev/null", O_RDONLY);
     setpgid(0, 0);
@@ -223,9 +223,11 @@ static int start_child(struct launch *launch) {
 }
 
 int tracer_spawn(const tracer_namespace *space, const char *path, char *const *arguments, char *const *environment,
-                 int output, const struct sock_filter *filter, unsigned short filter_length, int *status) {
+                 int output, int errors, const struct sock_filter *filter, unsigned short filter_length, int *status) {
     _Alignas(16) char stack[STACK_SIZE];
-    struct launch launch = {space, path, arguments, environment, output, {filter_length, (struct sock_filter *)filter}};
+    struct launch launch = {
+        space, path, arguments, environment, output, errors, {filter_length, (struct sock_filter *)filter},
+    };
     launch.stack_end = stack + STACK_SIZE;
     if (pipe2(launch.gate, O_CLOEXEC) != 0) {
         return -errno;

@@ -32,6 +32,12 @@ final class TracedProgram: ProgramHandle {
     /// The events that have arrived while it is frozen.
     private var heldEvents: [() -> Void] = []
     fileprivate var output: ProgramOutput
+    /// Empty unless standard error has a pipe of its own.
+    fileprivate var errors: ProgramOutput
+    private weak var outputPipe: OutputChannel?
+    private weak var errorPipe: OutputChannel?
+    /// The pipe of its latest write.
+    private weak var latestPipe: OutputChannel?
 
     /// Held while a new child has copies of the descriptors of all runs, which would delay the effect of closing one.
     static let spawnLock = Locked(())
@@ -43,6 +49,7 @@ final class TracedProgram: ProgramHandle {
         folder = launch["TMPDIR"]
         listensAt = tracer.testbed.now + launch.startsIn
         output = ProgramOutput(onLine: launch.onLine)
+        errors = ProgramOutput(onLine: launch.onErrorLine)
     }
 
     var owner: VirtualSocket.Owner { .init(agent: launch.agent, sender: launch.sender, isOwn: launch.role != .program) }
@@ -62,9 +69,13 @@ final class TracedProgram: ProgramHandle {
 
         do {
             let path = try ChildProcess.find(launch.command.first, environment)
-            let (reader, writer) = try ChildProcess.makePipe()
-            defer { closeDescriptor(writer) }
-            tracer.channels.add(OutputChannel(of: self), descriptor: reader)
+            var writers: [Int32] = []
+            defer { writers.forEach(closeDescriptor) }
+            outputPipe = try openPipe(addingWriterTo: &writers)
+            if launch.onErrorLine != nil {
+                errorPipe = try openPipe(addingWriterTo: &writers)
+                errorPipe?.isForErrors = true
+            }
 
             var status: Int32 = 0
             let filter = launch.isMonitor ? SeccompFilter.codeForMonitors : SeccompFilter.code
@@ -74,7 +85,8 @@ final class TracedProgram: ProgramHandle {
                     path,
                     arguments + [nil],
                     variables + [nil],
-                    writer,
+                    writers[0],
+                    writers[writers.count - 1],
                     filter,
                     UInt16(filter.count),
                     &status
@@ -93,6 +105,28 @@ final class TracedProgram: ProgramHandle {
             status = 127
             return nil
         }
+    }
+
+    private func openPipe(addingWriterTo writers: inout [Int32]) throws -> OutputChannel {
+        let (reader, writer) = try ChildProcess.makePipe()
+        writers.append(writer)
+
+        var file = stat()
+        fstat(reader, &file)
+        let channel = OutputChannel(of: self)
+        channel.inode = file.st_ino
+        tracer.channels.add(channel, descriptor: reader)
+        return channel
+    }
+
+    /// Reads one output pipe before the program writes to the other, so that all lines keep their order.
+    func willWrite(to file: stat) {
+        guard let errorPipe, let pipe = [outputPipe, errorPipe].first(where: { $0?.inode == file.st_ino }),
+            pipe !== latestPipe
+        else { return }
+
+        latestPipe?.handle(POLLIN)
+        latestPipe = pipe
     }
 
     /// The JVM ignores `TMPDIR`, so seeded names would collide in `/tmp`. Its counters wake it 20 times a second.
@@ -149,11 +183,11 @@ final class TracedProgram: ProgramHandle {
         }
 
         hasReportedExit = true
-        let tail = output.finish()
+        let tails = [output.finish(), errors.finish()]
         if status != 0, !isKilled {
-            blameSharedFiles(for: String(tail.suffix(2_000)))
+            blameSharedFiles(for: tails.map { $0.suffix(2_000) }.joined(separator: "\n"))
         }
-        launch.onExit(status, tail)
+        launch.onExit(status, tails.joined())
     }
 
     /// Notices a failure whose last output points to a file that others use too.
@@ -272,10 +306,12 @@ final class TracedProcess {
     }
 }
 
-/// The pipe for a program's standard output and standard error.
+/// The pipe for a program's standard output, its standard error, or both.
 private final class OutputChannel: Channel {
+    var isForErrors = false
+
     override func received(_ bytes: [UInt8]) {
-        program.output.append(bytes)
+        isForErrors ? program.errors.append(bytes) : program.output.append(bytes)
     }
 }
 #endif

@@ -38,7 +38,7 @@ void tracer_free_namespace(tracer_namespace *);
 /// Starts a program under a seccomp filter, traced by the calling thread, and waits for its exec event.
 /// Returns its process ID and that event's wait status, or a negative error number. The namespace may be null.
 int tracer_spawn(const tracer_namespace *, const char *path, char *const *arguments, char *const *environment,
-                 int output, const struct sock_filter *filter, unsigned short filter_length, int *status);
+                 int output, int errors, const struct sock_filter *filter, unsigned short filter_length, int *status);
 
 /// Sends the signal of a POSIX timer to a thread, or with the thread 0, to its process.
 void tracer_signal_timer(int process, int thread, int signal, int timer, long value);

@@ -60,7 +60,8 @@ extension Tracee {
     }
 
     func splice() throws -> SystemCall.Action {
-        file(descriptor)?.isSocket == true ? try receive(.file) : try change(.init(descriptor: 2))
+        file(int(2)).map(process.program.willWrite)
+        return file(descriptor)?.isSocket == true ? try receive(.file) : try change(.init(descriptor: 2))
     }
 
     func pollDescriptors() throws -> SystemCall.Action {
@@ -134,6 +135,7 @@ extension Tracee {
         let destination = self[4]
         guard let file = file(descriptor) else { return .proceed }
         guard file.isSocket else {
+            process.program.willWrite(to: file)
             return file.isRegular ? try change(.init(descriptor: 0)) : .proceed
         }
 

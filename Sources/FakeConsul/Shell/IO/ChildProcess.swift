@@ -9,8 +9,10 @@ package struct ChildProcess {
 
     /// Starts a command in its own process group. Its stdin is empty, and its stdout and stderr go to one pipe.
     ///
-    /// - Parameter environment: its environment variables, as `NAME=value`.
-    package init(_ arguments: [String], environment: [String] = Environment.all) throws(IOError) {
+    /// - Parameters:
+    ///   - environment: its environment variables, as `NAME=value`.
+    ///   - errors: a descriptor that gets its stderr instead.
+    package init(_ arguments: [String], environment: [String] = Environment.all, errors: Int32? = nil) throws(IOError) {
         let path = try Self.find(arguments.first, environment)
         let ends = try Self.makePipe()
         defer { closeDescriptor(ends.writer) }
@@ -21,7 +23,7 @@ package struct ChildProcess {
                 arguments,
                 environment,
                 hasEmptyInput: true,
-                outputs: [ends.writer, ends.writer],
+                outputs: [ends.writer, errors ?? ends.writer],
                 hasOwnGroup: true
             )
         } catch {

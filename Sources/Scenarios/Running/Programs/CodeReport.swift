@@ -98,7 +98,7 @@ struct CodeReport: Sendable {
         let start = logs.start
         for index in replicas.indices {
             let lines = logs.output.lines(of: replicas[index].name, around: start + focus)
-            replicas[index].output = lines.map { ($0 - start, $1) }
+            replicas[index].output = lines.map { ($0.at - start, $0.text) }
         }
         guard let recorder = logs.recorder, !times.isEmpty else { return }
 
@@ -106,22 +106,10 @@ struct CodeReport: Sendable {
         // A program that can't start says why in more than a few lines.
         let limit = logs.hasBegun ? Self.maxOutputLines : 20
         for (earlier, time) in zip([nil] + times.map(Optional.some), times) {
-            let output = replicas.map { replica in
-                let recent = logs.output.lines(of: replica.name, around: start + time)
-                    .map { (time: $0.at - start, source: replica.name, text: $0.text) }
-                    .filter { $0.time <= time && $0.time > earlier ?? $0.time - .seconds(1) }
-                    .suffix(4 * limit)
-
-                // Equal lines appear once, at the time of the last one.
-                let counts = Dictionary(recent.map { ($0.text, 1) }, uniquingKeysWith: +)
-                var seen: Set<String> = []
-                return recent.reversed().filter { seen.insert($0.text).inserted }.reversed().map { time, source, text in
-                    let count = counts[text, default: 1]
-                    return (time: time, source: source, text: text + (count > 1 ? " (\(count) times)" : ""))
-                }
+            let from = earlier.map { start + $0 + .nanoseconds(1) } ?? .zero
+            let shown = logs.output.excerpt(of: replicas.map(\.name), in: from...start + time, limit: limit).map {
+                (time: $1.at - start, source: $0, text: $1.text)
             }
-            let share = max(2, limit / max(1, output.count { !$0.isEmpty }))
-            let shown = output.flatMap { $0.suffix(share) }.sorted { $0.time < $1.time }.suffix(max(limit, 2 * share))
             chains[time] = recorder.timeline(until: start + time)
                 .chain(after: earlier, output: Array(shown), omitsHealing: time == healedAt)
         }

@@ -64,6 +64,9 @@ package struct ProgramLaunch {
     /// The time after which it is killed.
     package var limit: Duration?
     package var onLine: ((String) -> Void)?
+    /// If set, it gets the lines of standard error in place of `onLine`. In real time, lines that the program prints
+    /// at once to both streams can then lose their order.
+    package var onErrorLine: ((String) -> Void)?
     /// The time for which a call to `listen` waits. It only applies in virtual time.
     package var startsIn = Duration.zero
     /// Gets the exit status of the main process if others are left. If it returns true, a new daemon or else the oldest
@@ -190,6 +193,7 @@ package final class RealTimeHost: ProgramHost {
             with: variables,
             limit: launch.limit,
             onLine: launch.onLine,
+            onErrorLine: launch.onErrorLine,
             onExit: launch.onExit
         )
     }

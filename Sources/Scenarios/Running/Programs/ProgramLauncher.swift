@@ -28,6 +28,7 @@ package final class ProgramLauncher {
     ///   - variables: additional environment variables, as `NAME=value`.
     ///   - limit: the time after which the program is killed; nil for none.
     ///   - onLine: gets each line of output. With inherited streams, the output then reaches them through pipes.
+    ///   - onErrorLine: see `ProgramLaunch.onErrorLine`. It doesn't apply to inherited streams.
     ///   - onExit: called with the exit status as a shell reports it, and the tail of the captured output or the reason
     ///     why the program could not start. Child processes may still be running.
     @discardableResult
@@ -36,9 +37,10 @@ package final class ProgramLauncher {
         with variables: [String] = [],
         limit: Duration? = nil,
         onLine: ((String) -> Void)? = nil,
+        onErrorLine: ((String) -> Void)? = nil,
         onExit: @escaping (_ status: Int32, _ output: String) -> Void
     ) -> any ProgramHandle {
-        let program = RunningProgram(on: loop, onLine: onLine, onExit)
+        let program = RunningProgram(on: loop, onLine: onLine, onErrorLine: onErrorLine, onExit)
         programs.removeAll(where: \.isFinished)
         programs.append(program)
         program.start(command, ProgramLaunch.merge(variables, over: environment()), inheritsStreams: inheritsStreams)

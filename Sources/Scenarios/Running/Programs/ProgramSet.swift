@@ -228,7 +228,9 @@ final class ProgramSet {
             replica.outlivesMainProcess = { [weak self] in
                 self?.continues(index, afterStatus: $0, hasNewDaemon: $1) ?? false
             }
-            replica.onLine = synchronized { [unowned self] in record(line: $0, of: index) }
+            // A verdict can depend on the order of the lines.
+            replica.separatesErrors = isVirtual || !scenario.readsOutput
+            replica.onLine = synchronized { [unowned self] in record(line: $0.text, isError: $0.isError, of: index) }
             replica.onExit = synchronized { [unowned self] in exited(index, wasTerminated: $0) }
         }
         startPrograms(then: resume)
@@ -397,8 +399,8 @@ final class ProgramSet {
         record(phase, of: index)
     }
 
-    private func record(line: String, of index: Int) {
-        log.record(line: line, of: replicas[index].name, at: testbed.now)
+    private func record(line: String, isError: Bool, of index: Int) {
+        log.record(line: line, isError: isError, of: replicas[index].name, at: testbed.now)
         lastLineTime = max(testbed.now, lastLineTime + .nanoseconds(1))
         for probe in probes {
             probe.record(line: line, of: index, at: lastLineTime)

@@ -49,7 +49,9 @@ package final class Replica {
     /// False to restart it without a back-off.
     var delaysRestarts = true
     /// If set, it gets the lines of the output in place of the timeline.
-    var onLine: ((String) -> Void)?
+    var onLine: (((text: String, isError: Bool)) -> Void)?
+    /// False to read standard error and standard output as one stream. See `ProgramLaunch.onErrorLine`.
+    var separatesErrors = true
     /// The time after each start during which it can't listen yet.
     var startsIn = Duration.zero
     /// See `ProgramLaunch.isMonitor`.
@@ -73,6 +75,8 @@ package final class Replica {
     private var expansions: [String: String] = [:]
     /// The first and the last lines since its latest start.
     private var lines: [String] = []
+    /// The last line on standard error since its latest start, except for those of a stack trace.
+    private var lastError: (at: Instant, text: String)?
 
     /// A process that lasts this long has started successfully.
     package static let minUptime = Duration.seconds(30)
@@ -81,6 +85,8 @@ package final class Replica {
     private static let maxLines = 16
     /// The time after a signal within which an exit counts as its result. It is also the grace period of `leave`.
     private static let maxStopTime = Duration.seconds(30)
+    /// An older line on standard error is not taken for the reason of an exit.
+    private static let maxErrorAge = Duration.seconds(1)
     private static let stateTimeout = Duration.seconds(5)
 
     /// - Parameters:
@@ -182,18 +188,25 @@ package final class Replica {
         launch.isMonitor = isMonitor
         launch.outlivesMainProcess = outlivesMainProcess
         signalTimes = [:]
-        launch.onLine = { [weak self] in self?.record(line: $0) }
+        launch.onLine = { [weak self] in self?.record(line: $0, isError: false) }
+        if separatesErrors {
+            launch.onErrorLine = { [weak self] in self?.record(line: $0, isError: true) }
+        }
         lines = []
+        lastError = nil
         firstSuccess = nil
         startedAt = testbed.now
         runningSince = testbed.now
         handle = host.start(launch)
     }
 
-    private func record(line: String) {
+    private func record(line: String, isError: Bool) {
         guard !line.allSatisfy(\.isWhitespace) else { return }
 
-        onLine?(line)
+        onLine?((line, isError))
+        if isError, line.first != " " {
+            lastError = (testbed.now, line)
+        }
         guard line != lines.last else { return }
 
         lines.append(line)
@@ -206,12 +219,20 @@ package final class Replica {
         }
     }
 
+    /// The two lines that best explain an exit at this time. Other output can't displace an error.
+    private var reasonForExit: String {
+        // Runtimes print their error before or after its stack trace.
+        var last = Array(lines.filter { $0.first != " " && $0 != "..." }.suffix(2))
+        if let lastError, testbed.now - lastError.at <= Self.maxErrorAge, !last.contains(lastError.text) {
+            last = [lastError.text] + last.suffix(1)
+        }
+        return last.joined(separator: " / ").shortenedInTheMiddle(to: 200)
+    }
+
     private func exited(with status: Int32) {
         guard handle != nil else { return }
 
-        // Runtimes print their error before or after its stack trace.
-        let reason = lines.filter { $0.first != " " && $0 != "..." }.suffix(2).joined(separator: " / ")
-            .shortenedInTheMiddle(to: 200)
+        let reason = reasonForExit
         lastExit = (testbed.now, status, "exits with status \(status)" + (reason.isEmpty ? "" : " (\(reason))"))
         quickExits = testbed.now - (runningSince ?? testbed.now) < Self.minUptime ? quickExits + 1 : 0
         hasLeftChildren = handle?.hasChildren == true

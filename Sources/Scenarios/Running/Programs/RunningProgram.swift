@@ -19,6 +19,7 @@ final class RunningProgram: ProgramHandle {
     private var onExit: ((Int32, String) -> Void)?
     private var child: ChildProcess?
     private let onLine: ((String) -> Void)?
+    private let onErrorLine: ((String) -> Void)?
     private var pipes: [OutputPipe] = []
     private(set) var hasExited = false
     /// The environment variable that identifies the program's children, even those that have left its process group.
@@ -32,8 +33,14 @@ final class RunningProgram: ProgramHandle {
 
     var processID: String? { hasExited ? nil : child.map { String($0.id) } }
 
-    init(on loop: EventLoop, onLine: ((String) -> Void)?, _ onExit: @escaping (Int32, String) -> Void) {
+    init(
+        on loop: EventLoop,
+        onLine: ((String) -> Void)?,
+        onErrorLine: ((String) -> Void)?,
+        _ onExit: @escaping (Int32, String) -> Void
+    ) {
         self.onLine = onLine
+        self.onErrorLine = onErrorLine
         self.loop = loop
         self.onExit = onExit
     }
@@ -57,11 +64,15 @@ final class RunningProgram: ProgramHandle {
                     hasOwnGroup: !isInOurGroup
                 )
             } else {
+                let errors = onErrorLine == nil ? nil : try ChildProcess.makePipe()
+                defer { errors.map { closeDescriptor($0.writer) } }
+                pipes = errors.map { [OutputPipe($0.reader, on: loop, onLine: onErrorLine)] } ?? []
+
                 let child = try tag.marking { () throws(IOError) in
-                    try ChildProcess(command, environment: environment + [variable])
+                    try ChildProcess(command, environment: environment + [variable], errors: errors?.writer)
                 }
                 self.child = child
-                pipes = [OutputPipe(child.output, on: loop, onLine: onLine)]
+                pipes.insert(OutputPipe(child.output, on: loop, onLine: onLine), at: 0)
             }
 
             poll(after: .milliseconds(1))
