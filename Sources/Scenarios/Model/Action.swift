@@ -288,14 +288,6 @@ extension Action: CodecRepresentable {
         return parts.count == 2 && parts[1].hasPrefix("/") ? (parts[0], parts[1]) : nil
     }
 
-    /// The kind and the subject, for a timeline. Other values may hold tokens, or a whole script.
-    var summary: String {
-        switch self {
-        case .request, .run: kindName
-        default: "\(kindName) \(json.text(kindName))"
-        }
-    }
-
     /// True if a step can revert the action after a duration.
     var isReversible: Bool {
         switch self {

@@ -101,7 +101,7 @@ extension ScenarioRun: CustomStringConvertible {
         let entries = record.faults.reports.filter { $0.time <= violations.first?.at ?? duration }
         let lines = entries.suffix(Self.maxBufferedEvents).map { "    \(tenths($0.time))  \($0.summary)" }
         if lines.isEmpty, record.hasChosenFaults {
-            return ["  It fails without random record.faults."]
+            return ["  It fails without random faults."]
         }
 
         let limit = entries.count > lines.count ? " (last \(lines.count) of \(entries.count))" : ""
@@ -166,45 +166,77 @@ extension ScenarioRun: CustomStringConvertible {
         return schedule + "fake-consul \(subcommand)\(source)\(flags) -seed \(seed)\(rest)"
     }
 
-    private func events(before end: Duration, after start: Duration?) -> [(at: Duration, text: String)] {
-        var events = [(at: Duration.zero, text: "scenario started")]
-        events += timeline.steps.map { (at: $0.at, text: "step \($0.step + 1): \(scenario.steps[$0.step].what)") }
-        events += timeline.randomFaults.map { (at: $1.at, text: "step \($0 + 1): \(Step($1).what)") }
-        let steps = 1..<events.count
+    private struct Event {
+        enum Kind {
+            case fault, step, change, other
+        }
+
+        let at: Duration
+        let text: String
+        var kind = Kind.other
+    }
+
+    /// The faults of the setup, the steps and the random faults, in order.
+    private var disturbances: [Event] {
+        var events = scenario.given.enumerated().filter(\.element.action.isFault).map { index, given in
+            Event(at: .zero, text: "given \(index + 1): \(Step(given.action).what)", kind: .fault)
+        }
+        for (number, time) in timeline.steps {
+            let step = scenario.steps[number]
+            let kind: Event.Kind = step.action.isFault ? .fault : .step
+            events.append(Event(at: time, text: "step \(number + 1): \(step.what)", kind: kind))
+        }
+        events += timeline.randomFaults.map { Event(at: $1.at, text: "step \($0 + 1): \(Step($1).what)", kind: .fault) }
+        return events
+    }
+
+    /// What has happened in the cluster and to the loads, up to a time.
+    private func effects(until end: Duration) -> [Event] {
         // Every agent reports its watches, so show only the last few of these events.
-        events += timeline.watchEvents.filter { $0.at <= end }.suffix(4)
-        events += lateLoads.map { (at: $0.at, text: "\(scenario.loads[$0.load].name) started") }
+        var events = timeline.watchEvents.filter { $0.at <= end }.suffix(4).map { Event(at: $0.at, text: $0.text) }
+        events += lateLoads.map { Event(at: $0.at, text: "\(scenario.loads[$0.load].name) started") }
 
         for (agent, states) in timeline.states.enumerated() {
             for (last, state) in zip(states, states.dropFirst()) where state.phase != last.phase {
                 let term = state.phase == .leader ? " in term \(state.term)" : ""
-                events.append((state.since, "\(record.agents[agent].name): \(state.phase.rawValue)\(term)"))
+                let text = "\(record.agents[agent].name): \(state.phase.rawValue)\(term)"
+                events.append(Event(at: state.since, text: text))
             }
         }
 
         for fault in timeline.faults {
             // The final healing follows the failures of its instant.
             if let to = fault.to, to > fault.from, to != record.healedAt || to < end {
-                events.append((to, fault.endDescription))
+                events.append(Event(at: to, text: fault.endDescription))
             }
         }
+        return events
+    }
 
-        let sorted =
-            events
-            .enumerated()
-            .filter { $0.element.at <= end }
-            .sorted { ($0.1.at, $0.0) < ($1.1.at, $1.0) }
+    /// Returns the chain of a run without programs. It has the same parts as `RunTimeline.chain`.
+    private func events(before end: Duration, after start: Duration?) -> [(at: Duration, text: String)] {
+        let cause = cause(at: end)
+        var all = disturbances.filter { $0.at <= end }
+        let first = all.map(\.at).min() ?? .zero
+        all += all.isEmpty ? [Event(at: .zero, text: "scenario started")] : []
+        all += effects(until: end).filter { $0.at >= first && $0.at <= end }
+        all += cause.notes.map { Event(at: $0.time, text: $0.text, kind: .change) }
+        all = all.enumerated().sorted { ($0.1.at, $0.0) < ($1.1.at, $1.0) }.map(\.1)
 
-        // Include the step that caused the failure, even if it ran long before.
-        let recent = sorted.filter { $0.element.at > start ?? $0.element.at - .seconds(1) }.suffix(
-            Self.maxBufferedEvents
-        )
-        let cause = sorted.dropLast(recent.count).last { steps.contains($0.offset) }
-        events = ([cause].compactMap { $0 } + recent).map(\.element)
-        return zip(
-            events,
-            events.dropFirst().map(\.at) + [end + .nanoseconds(1)]
-        ).flatMap { event, next in [event] + errors(from: event.at, to: next) }
+        var shown = all.indices.filter { all[$0].kind == .change }
+        let recent = all.indices.filter { position in
+            all[position].kind != .change && start.map { all[position].at > $0 } ?? true
+        }
+        shown += recent.suffix(Self.maxBufferedEvents)
+        for time in cause.changes + cause.landmarks {
+            let steps = all.indices.filter { all[$0].kind == .step && all[$0].at <= time }
+            shown += steps.suffix(RunTimeline.Cause.maxSteps).filter { all[$0].at == all[steps[steps.count - 1]].at }
+            shown += all.indices.filter { all[$0].kind == .fault && all[$0].at <= time }.suffix(1)
+        }
+
+        let events = Set(shown).sorted().map { (at: all[$0].at, text: all[$0].text) }
+        let ends = events.dropFirst().map(\.at) + [end + .nanoseconds(1)]
+        return zip(events, ends).flatMap { event, next in [event] + errors(from: event.at, to: next) }
     }
 
     /// Returns the errors of each load within a time range.

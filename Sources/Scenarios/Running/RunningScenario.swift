@@ -305,7 +305,7 @@ package final class RunningScenario {
             defaultEnd.measureExpiry()
         }
         if !action.isFault {
-            recorder?.note(action.summary, from: "step \(number + 1)")
+            recorder?.noteStep(scenario.steps[number].what, from: "step \(number + 1)")
         }
         if programs?.requestsBeforeSteps == nil {
             programs?.requestsBeforeSteps = testbed.journal.exposure.requests

@@ -92,6 +92,33 @@ public struct ScenarioRun: Sendable {
         }
 
         let (times, focus) = (passed ? [] : explainedTimes, violations.first?.at ?? duration)
-        record.code?.explain(times, focus: focus, healedAt: run.healedAt)
+        if run.code != nil {
+            let causes = times.map { (time: $0, cause: cause(at: $0)) }
+            record.code?.explain(causes, focus: focus, healedAt: run.healedAt)
+        }
+    }
+
+    /// Returns the last changes of what the expectations measure that were violated at a time.
+    func cause(at time: Duration) -> RunTimeline.Cause {
+        var cause = RunTimeline.Cause()
+        for (index, check) in checks.enumerated() where (check.failedAt ?? check.withdrawnAt) == time {
+            guard let window = Window(record.resolved.period(of: index), in: record.history) else { continue }
+
+            cause.landmarks.append(window.start)
+            guard case .series(let series)? = record.history.observations[index],
+                let expected = record.resolved.expectations[index]
+            else { continue }
+
+            let (measure, subject) = (expected.condition.measure, expected.condition.subject)
+            cause.keys += measure == .value && !series.isPolled ? [subject] : []
+            for change in series.changes(of: measure, subject, violating: expected.expectation, in: window, at: time)
+            where !cause.notes.contains(where: { $0.text == change.text && $0.time == change.at }) {
+                cause.changes.append(change.at)
+                cause.notes.append((change.isInitial ? time : change.at, "expect \(index + 1)", change.text))
+            }
+        }
+
+        cause.landmarks.append(time)
+        return cause
     }
 }

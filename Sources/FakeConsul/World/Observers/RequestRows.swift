@@ -124,6 +124,8 @@ struct RequestRows {
                 kind: kind + path.split(separator: "/").prefix(3).joined(separator: "/"),
                 relevance: relevance,
                 isRequest: true,
+                committedAt: record.details?.commits.last { $0.at <= end }.map { $0.at - start },
+                key: hasWritten ? record.key : nil,
                 order: order,
                 violatedRule: violatedRule
             )
@@ -234,6 +236,12 @@ struct RequestRows {
 }
 
 extension JournalRecord {
+    /// The key in the path of a request to the KV store.
+    fileprivate var key: String? {
+        guard path.hasPrefix("/v1/kv/") else { return nil }
+        return PercentEncoding.decodePath(Array(path.utf8.dropFirst(7))).map { String(decoding: $0, as: UTF8.self) }
+    }
+
     /// Returns the request without its outcome, if the client was still waiting at that time.
     fileprivate func asOf(_ time: Instant) -> Self {
         guard let endedAt, endedAt > time else { return self }

@@ -34,6 +34,12 @@ package struct RunTimeline: Sendable {
         /// True for a line that a program has printed.
         var isOutput = false
         var isEndOfFault = false
+        /// True for the start of a scenario's step that is no fault.
+        var isStep = false
+        /// The time at which its request or its event has changed Consul's data; nil if it has not.
+        var committedAt: Duration?
+        /// The key that such a request names in its path.
+        var key: String?
         /// The position among the rows of the same instant.
         var order = 0
         /// For a lost lock, the `order` of the faults that may have caused it; nil for other rows.
@@ -44,7 +50,7 @@ package struct RunTimeline: Sendable {
         var violatedRule: String?
     }
 
-    private(set) var rows: [Row]
+    var rows: [Row]
     let duration: Duration
     /// The number of early requests and events that were not kept.
     var droppedCount = 0
@@ -54,8 +60,6 @@ package struct RunTimeline: Sendable {
 
     /// The number of rows in a test's output.
     static let maxRows = 32
-    /// The number of rows for each failure of a scenario, besides the output of its programs.
-    private static let maxChainRows = 14
     /// The number of requests to keep after an unusual request, to show how its sender reacted.
     private static let reactionLength = 3
     /// With more rows of faults than this, as in a run that was not shrunk, they would displace their effects.
@@ -75,6 +79,7 @@ package struct RunTimeline: Sendable {
         for position in rows.indices {
             timeline.rows[position].time -= origin
             timeline.rows[position].repetitions?.until -= origin
+            timeline.rows[position].committedAt? -= origin
         }
         return timeline
     }
@@ -99,35 +104,7 @@ package struct RunTimeline: Sendable {
         rows.map { ($0.time, $0.source, summary(of: $0)) }
     }
 
-    /// Returns the few rows that best explain how the run has got to its end, as a table.
-    ///
-    /// - Parameters:
-    ///   - start: the time of an earlier failure, whose rows have been shown. Only faults are repeated.
-    ///   - output: the last lines of programs, which are all shown.
-    ///   - omitsHealing: true to leave out the end of the faults at the last instant, and what follows it.
-    package func chain(
-        after start: Duration?,
-        output: [(time: Duration, source: String, text: String)],
-        omitsHealing: Bool
-    ) -> [String] {
-        var chain = self
-        let healing = omitsHealing ? rows.firstIndex { $0.isEndOfFault && $0.time == rows.last?.time } : nil
-        let candidates = rows.prefix(healing ?? rows.count)
-        chain.rows = candidates.filter { row in
-            row.time > start ?? .zero - .nanoseconds(1) || row.source == "fault"
-        }
-        // The start of the programs only matters if little has happened since.
-        if start == nil, chain.rows.count < Self.maxChainRows / 2 {
-            chain.rows = Array(candidates)
-        }
-
-        let printed = output.map { Row(time: $0, source: $1, text: "prints: " + $2, kind: "", relevance: .change) }
-        let selected = chain.selection(limit: Self.maxChainRows, minimum: .change).map { chain.rows[$0] }
-        chain.rows = (selected + printed).enumerated().sorted { ($0.1.time, $0.0) < ($1.1.time, $1.0) }.map(\.1)
-        return chain.rows.isEmpty ? [] : chain.table(of: Array(chain.rows.indices), showsGaps: false)
-    }
-
-    private func table(of shown: [Int], showsGaps: Bool) -> [String] {
+    func table(of shown: [Int], showsGaps: Bool) -> [String] {
         let timeWidth = max(Self.format(duration).count, Self.format(rows[0].time).count)
         let sources = shown.map { rows[$0].source.shortened(to: 24) }
         let sourceWidth = sources.map(\.count).max() ?? 0

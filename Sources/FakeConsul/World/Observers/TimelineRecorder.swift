@@ -225,6 +225,13 @@ package final class TimelineRecorder {
         notes.append(makeRow(text, from: source, kind: nil, .change))
     }
 
+    /// Adds the start of a scenario's step.
+    package func noteStep(_ text: String, from source: String) {
+        var row = makeRow(text, from: source, kind: nil, .change)
+        row.isStep = true
+        notes.append(row)
+    }
+
     func noteOutput(_ line: String, from source: String) {
         var row = makeRow("prints: " + line, from: source, kind: nil, .change)
         row.isOutput = true
@@ -371,6 +378,7 @@ package final class TimelineRecorder {
                 change.relevance
             )
             row.suspects = suspects?.map(\.order)
+            row.committedAt = row.time
             events.append(row)
         }
     }

@@ -29,7 +29,8 @@ struct CodeReport: Sendable {
         let output: ProgramLog
         let start: Instant
         let end: Instant
-        let hasBegun: Bool
+        /// The scenario's end. The run goes on until `end`.
+        let duration: Duration
     }
 
     private(set) var replicas: [ReplicaReport]
@@ -53,13 +54,7 @@ struct CodeReport: Sendable {
         let start = run.startedAt
         let names = run.scenario.replicaNames
         let end = run.end ?? run.now
-        logs = Logs(
-            recorder: run.recorder,
-            output: programs.log,
-            start: start,
-            end: run.testbed.now,
-            hasBegun: end > .zero
-        )
+        logs = Logs(recorder: run.recorder, output: programs.log, start: start, end: run.testbed.now, duration: end)
         requests = (run.tracker?.events ?? []).filter { !$0.isExit && $0.at >= .zero }
         locks = run.tracker?.locks ?? []
         hasProgramsInRealTime = !programs.isVirtual
@@ -87,12 +82,12 @@ struct CodeReport: Sendable {
         }
     }
 
-    /// Keeps the output around a time, and finds the chain of events before each of some times.
+    /// Keeps the output around a time, and finds the chain of events before each failure.
     ///
     /// - Parameters:
-    ///   - times: in order; empty if the run has passed.
+    ///   - failures: in order; empty if the run has passed.
     ///   - healedAt: the time of the final healing.
-    mutating func explain(_ times: [Duration], focus: Duration, healedAt: Duration?) {
+    mutating func explain(_ failures: [(time: Duration, cause: RunTimeline.Cause)], focus: Duration, healedAt: Duration?) {
         guard let logs = logs.take() else { return }
 
         let start = logs.start
@@ -100,18 +95,45 @@ struct CodeReport: Sendable {
             let lines = logs.output.lines(of: replicas[index].name, around: start + focus)
             replicas[index].output = lines.map { ($0.at - start, $0.text) }
         }
-        guard let recorder = logs.recorder, !times.isEmpty else { return }
+        guard let recorder = logs.recorder, !failures.isEmpty else { return }
 
+        let end: RunTimeline.Note = (logs.duration, "scenario", "its time ends")
         timeline = recorder.timeline(until: logs.end).allRows
-        // A program that can't start says why in more than a few lines.
-        let limit = logs.hasBegun ? Self.maxOutputLines : 20
-        for (earlier, time) in zip([nil] + times.map(Optional.some), times) {
-            let from = earlier.map { start + $0 + .nanoseconds(1) } ?? .zero
-            let shown = logs.output.excerpt(of: replicas.map(\.name), in: from...start + time, limit: limit).map {
-                (time: $1.at - start, source: $0, text: $1.text)
-            }
-            chains[time] = recorder.timeline(until: start + time)
-                .chain(after: earlier, output: Array(shown), omitsHealing: time == healedAt)
+        timeline.insert(end, at: timeline.firstIndex { $0.time >= end.time && end.time > .zero } ?? timeline.count)
+
+        var earlier: Duration?
+        for (time, cause) in failures {
+            let events = recorder.timeline(until: start + time)
+            let first = earlier.map { $0 + .nanoseconds(1) } ?? events.firstDisturbance
+            let notes = output(in: logs, from: first, through: time, changes: cause.changes)
+            chains[time] = events.chain(
+                after: earlier,
+                cause: cause,
+                notes: notes + (time > end.time ? [end] : []),
+                omitsHealing: time == healedAt
+            )
+            earlier = time
         }
+    }
+
+    /// Returns the last lines of a period, and those before each change in it.
+    private func output(
+        in logs: Logs,
+        from first: Duration?,
+        through last: Duration,
+        changes: [Duration]
+    ) -> [RunTimeline.Note] {
+        // A program that can't start says why in more than a few lines.
+        let limit = logs.duration > .zero ? Self.maxOutputLines : 20
+        let ends = Set(changes.filter { $0 >= first ?? .zero } + [last]).sorted()
+
+        var start = first.map { logs.start + $0 }
+        var notes: [RunTimeline.Note] = []
+        for end in ends.map({ logs.start + $0 }) {
+            let lines = logs.output.excerpt(of: replicas.map(\.name), from: start, through: end, limit: limit)
+            notes += lines.map { ($1.at - logs.start, $0, "prints: " + $1.text) }
+            start = end + .nanoseconds(1)
+        }
+        return notes
     }
 }

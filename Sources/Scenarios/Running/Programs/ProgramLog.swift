@@ -91,9 +91,14 @@ struct ProgramLog: Sendable {
 
     /// Returns the last lines of a period, in order. The replicas share the limit, and standard error gets at least
     /// half of each share.
-    func excerpt(of replicas: [String], in period: ClosedRange<Instant>, limit: Int) -> [(replica: String, line: Line)] {
+    func excerpt(
+        of replicas: [String],
+        from start: Instant?,
+        through end: Instant,
+        limit: Int
+    ) -> [(replica: String, line: Line)] {
         let recent = replicas.map { replica in
-            let lines = lines(of: replica, around: period.upperBound).filter { period.contains($0.at) }
+            let lines = lines(of: replica, around: end).filter { $0.at >= start ?? $0.at && $0.at <= end }
             let streams = [true, false].map { isError in
                 Self.folding(lines.filter { $0.isError == isError }.suffix(4 * limit))
             }
