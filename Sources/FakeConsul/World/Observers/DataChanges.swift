@@ -23,6 +23,8 @@ struct DataChanges {
     let command: Command?
     let origin: Origin
 
+    private typealias State = (title: String, status: String, output: String)
+
     static let acquisition = "acquires"
     private static let maxLockHolders = 200
 
@@ -50,7 +52,8 @@ struct DataChanges {
         return old.sessions.all.filter { new.sessions[$0.id] == nil }.map { session in
             let healthy = new.catalog.checks(onNode: session.node).filter { $0.value.status != .critical }
             let failed = session.checkIDs.first { id in !healthy.contains { $0.value.id == id } }
-            let reason = failed.map { ": check \($0) on \(session.node) is critical or gone" } ?? ""
+            let title = failed.map { old.catalog.check($0, onNode: session.node)?.value.title ?? "check " + $0 }
+            let reason = title.map { ": \($0) on \(session.node) is critical or gone" } ?? ""
             return end(of: session, kind: "session", "invalidated\(reason)")
         }
     }
@@ -112,23 +115,25 @@ struct DataChanges {
         let after = states(in: new.catalog)
         return Set(before.keys).union(after.keys).filter { before[$0]?.status != after[$0]?.status }.sorted(by: >).map {
             name in
-            let text = "\(name) is \(after[name]?.status ?? "deregistered")"
+            let text = "\((after[name] ?? before[name])?.title ?? name) is \(after[name]?.status ?? "deregistered")"
             return Change(kind: text, text: text + (after[name]?.output ?? ""), relevance: .error)
         }
     }
 
     /// Returns the state of each service and check that the entry may have changed.
-    private func states(in catalog: Catalog) -> [String: (status: String, output: String)] {
-        var states: [String: (status: String, output: String)] = [:]
+    private func states(in catalog: Catalog) -> [String: State] {
+        var states: [String: State] = [:]
         func add(_ services: [Stored<ServiceRecord>?], _ checks: [Stored<HealthCheck>?], on node: String) {
             for case let record? in services where record.value.service.name != "consul" {
-                states["service \(record.value.service.id) on \(node)"] = ("registered", "")
+                let (id, name) = (record.value.service.id, record.value.service.name)
+                let title = "service \(id)\(id.mentions(name) ? "" : " (\(name))") on \(node)"
+                states["service \(id) on \(node)"] = (title, "registered", "")
             }
             for case let check? in checks {
                 let isExplained =
                     check.value.status == .critical && !check.value.type.isEmpty && !check.value.output.isEmpty
                 let output = isExplained ? ": " + check.value.output.shortenedInTheMiddle(to: 140) : ""
-                states["check \(check.value.id) on \(node)"] = (check.value.status.name, output)
+                states["check \(check.value.id) on \(node)"] = ("\(check.value.title) on \(node)", check.value.status.name, output)
             }
         }
 
@@ -149,6 +154,28 @@ struct DataChanges {
         }
 
         return states
+    }
+}
+
+extension HealthCheck {
+    /// Its ID for a timeline, with its name and its service unless the ID has those: `check c7 ("alive" of web)`.
+    var title: String {
+        let isNamedByConsul =
+            id == Self.serfHealthID || name == "Service '\(serviceName)' check" || name.hasSuffix(" Maintenance Mode")
+        var names = isNamedByConsul || id.mentions(name) ? [] : [GoQuote.quote(name.shortened(to: 60))]
+        names += id.mentions(serviceName) ? [] : ["of " + serviceName]
+        return "check " + id + (names.isEmpty ? "" : " (\(names.joined(separator: " ")))")
+    }
+}
+
+extension String {
+    /// Returns true if an ID has all words of a name. The digits of a hash can spell a short name by chance.
+    fileprivate func mentions(_ name: String) -> Bool {
+        let isSeparator: (Character) -> Bool = { !$0.isLetter && !$0.isNumber }
+        let words = split(whereSeparator: isSeparator)
+        return name.split(whereSeparator: isSeparator).allSatisfy { part in
+            words.contains { $0.hasPrefix(part) && $0.dropFirst(part.count).allSatisfy(\.isNumber) }
+        }
     }
 }
 

@@ -254,7 +254,7 @@ package final class TimelineRecorder {
         let texts = cluster.agents.flatMap { agent in
             agent.local.state.allChecks
                 .filter { $0.status == .critical && ["http", "tcp"].contains($0.type) && !$0.output.isEmpty }
-                .map { "check \($0.id) on \(agent.name) is still critical: \($0.output.shortenedInTheMiddle(to: 140))" }
+                .map { "\($0.title) on \(agent.name) is still critical: \($0.output.shortenedInTheMiddle(to: 140))" }
         }
         for text in texts.prefix(Self.maxCriticalChecks) {
             add(text, .error)
