@@ -95,6 +95,10 @@ extension OutageTest {
     }
 
     private func text(of row: Row) -> String {
+        row.shown.hidingSecrets(in: result(of: row))
+    }
+
+    private func result(of row: Row) -> String {
         let (run, check) = (row.shown, row.shown.checks[0])
         let count = row.runs.count { $0.verdict.name == run.verdict.name }
         let share = count < row.runs.count ? ", in \(count) of \(row.runs.count) runs" : ""

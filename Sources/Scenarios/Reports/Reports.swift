@@ -108,7 +108,7 @@ extension ScenarioRun {
     public var junit: String {
         // The text report lacks these lines, because they precede it on the terminal.
         let output = (scenario.command == nil ? [] : code?.replicas.last?.output ?? []).map {
-            "\n    \(tenths($0))  \($1)"
+            "\n    \(tenths($0))  \(hidingSecrets(in: $1))"
         }.joined()
         let details = description + (output.isEmpty ? "" : "\n  Output of the command:" + output)
         let failed = findings.map {
@@ -135,8 +135,29 @@ extension ScenarioRun {
             raftMultipliers: [raftMultiplier],
             isOfCopy: !scenario.copyOf.isEmpty,
             allowsInconclusive: allowsInconclusive && !isAborted,
-            checks.map { JUnit.Check($0.name, $0.verdict, details: details) }
+            checks.map { JUnit.Check(hidingSecrets(in: $0.name), hidingSecrets(of: $0.verdict), details: details) }
         )
+    }
+
+    private func hidingSecrets(of verdict: Verdict) -> Verdict {
+        switch verdict {
+        case .passed(var evidence):
+            evidence.summary = hidingSecrets(in: evidence.summary)
+            return .passed(evidence)
+        case .failed(let reason):
+            return .failed(hidingSecrets(in: reason))
+        case .inconclusive(let reason):
+            return .inconclusive(hidingSecrets(in: reason))
+        }
+    }
+
+    private func hidingSecrets(of value: JSONValue) -> JSONValue {
+        switch value {
+        case .string(let text): .string(hidingSecrets(in: text))
+        case .array(let elements): .array(elements.map(hidingSecrets(of:)))
+        case .object(let members): .object(members.map { ($0.name, hidingSecrets(of: $0.value)) })
+        default: value
+        }
     }
 
     private var value: JSONValue {
@@ -175,7 +196,9 @@ extension ScenarioRun {
             members.append(("healed_at", .seconds(healedAt)))
         }
 
-        return .object(members)
+        // These must identify the run, and reproduce it.
+        let exact = ["scenario", "command"]
+        return .object(members.map { exact.contains($0.name) ? $0 : ($0.name, hidingSecrets(of: $0.value)) })
     }
 
     private func agent(_ number: Int) -> JSONValue {

@@ -5,10 +5,7 @@ import FakeConsul
 extension ScenarioRun: CustomStringConvertible {
     /// A human-readable report: what failed, the events leading up to it, and how to reproduce it.
     public var description: String {
-        var lines = [summary]
-        if verdict.isFailure {
-            lines += randomFaultLines
-        }
+        var lines = verdict.isFailure ? randomFaultLines : []
 
         let times = explainedTimes
         for (position, (_, text, at)) in violations.enumerated() {
@@ -38,6 +35,7 @@ extension ScenarioRun: CustomStringConvertible {
         let totals = [statistics] + (verdict.isFailure ? [repetition].compactMap { $0 } : notes)
         lines += isAborted ? [] : totals.map { "  " + $0 }
         lines += warnings.map { "  Warning: " + $0 }
+        lines = [summary] + lines.map(hidingSecrets)
         if verdict.isFailure {
             lines.append("  Reproduce it with: " + (scenario.source.reproduction ?? command))
         }
@@ -87,9 +85,10 @@ extension ScenarioRun: CustomStringConvertible {
     /// A line for each check, with its evidence in a column.
     private func checkLines(of checks: [Check]) -> [String] {
         let labelWidth = checks.map(\.verdict.label.count).max() ?? 0
-        let width = checks.map(\.name.count).filter { $0 <= Self.maxColumnWidth }.max() ?? 0
-        return checks.map {
-            "  \(pad($0.verdict.label, to: labelWidth))  \(pad($0.name, to: width))  \($0.verdict.reason)"
+        let names = checks.map { hidingSecrets(in: $0.name) }
+        let width = names.map(\.count).filter { $0 <= Self.maxColumnWidth }.max() ?? 0
+        return zip(checks, names).map {
+            "  \(pad($0.verdict.label, to: labelWidth))  \(pad($1, to: width))  \($0.verdict.reason)"
         }
     }
 

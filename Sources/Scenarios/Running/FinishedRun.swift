@@ -62,6 +62,7 @@ package struct FinishedRun: Sendable {
     let hasChosenFaults: Bool
     let exposure: Exposure
     let traceHash: String
+    let secrets: SecretFilter
 
     var scenario: Scenario { resolved.scenario }
 
@@ -102,6 +103,10 @@ package struct FinishedRun: Sendable {
         exposure = testbed.journal.exposure
         traceHash = testbed.state.traceHash
 
+        var secrets = run.recorder?.secrets ?? SecretFilter()
+        secrets.addAll(of: run.scenario)
+        self.secrets = secrets
+
         for case (let index, let expected?) in resolved.expectations.enumerated() {
             pages[index] = (run.sources[expected.condition] as? any PagingSource)?.pages.filter {
                 $0.at < start + history.end
@@ -122,6 +127,16 @@ package struct FinishedRun: Sendable {
         } else {
             invariantChecks.append(Check(name: violation.what, verdict: verdict))
             withdrawnTimes.append(violation.at)
+        }
+    }
+}
+
+extension SecretFilter {
+    /// Adds the tokens that a scenario names.
+    mutating func addAll(of scenario: Scenario) {
+        addAll(in: scenario.json)
+        for case (_, .request(let line, _, _, _), _) in scenario.actions {
+            add(QueryParameters.parse(line.cut(at: "?")?.1 ?? "")["token"] ?? "")
         }
     }
 }

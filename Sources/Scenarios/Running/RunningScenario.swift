@@ -193,6 +193,7 @@ package final class RunningScenario {
     private func startCodeUnderTest() {
         testbed.journal.setCapacity(Self.journalCapacity)
         recorder = testbed.recordTimeline()
+        recorder?.secrets.addAll(of: scenario)
         tracker = RequestTracker(self)
         programs?.start { [unowned self] in
             guard scenario.declaresPrograms else { return startCommand() }

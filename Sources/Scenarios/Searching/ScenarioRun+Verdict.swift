@@ -6,7 +6,7 @@ extension ScenarioRun {
     /// The overall result. A run that was aborted is inconclusive.
     public var verdict: Verdict {
         if isAborted, let reason = problem?.reason {
-            return .inconclusive(reason)
+            return .inconclusive(hidingSecrets(in: reason))
         }
 
         let gaps = allChecks.filter { !$0.verdict.isPass }.map { "\($0.name): \($0.verdict.reason)" }
@@ -17,7 +17,7 @@ extension ScenarioRun {
             ?? Verdict.Evidence(otherChecks.count + 1, "built-in check", detail: counted(steps, "step"))
         return Verdict(
             violation: failures.first,
-            gaps: gaps,
+            gaps: gaps.map(hidingSecrets),
             evidence: evidence,
             otherwise: "nothing was checked"
         )
@@ -40,6 +40,6 @@ extension ScenarioRun {
         let ofRules = ClientRule.all.map(\.violationTitle)
         let failures = findings.filter { !ofRules.contains($0.what) }.map(\.text)
         let gaps = otherChecks.filter { !$0.verdict.isPass }.map { "\($0.name): \($0.verdict.reason)" }
-        return problem?.reason ?? (failures + gaps).first
+        return (problem?.reason ?? (failures + gaps).first).map(hidingSecrets)
     }
 }

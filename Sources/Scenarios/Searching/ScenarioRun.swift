@@ -17,11 +17,8 @@ public struct ScenarioRun: Sendable {
 
     /// The failed expectations, with the measured values; empty if the run passed or lacks evidence.
     public var failures: [String] {
-        switch problem {
-        case (.aborted, let reason)?: violations.map(\.text) + [reason]
-        case (_, let reason)?: violations.map(\.text) + ["did not converge: \(reason)"]
-        case nil: violations.map(\.text)
-        }
+        let last = problem.map { [($0.kind == .aborted ? "" : "did not converge: ") + $0.reason] } ?? []
+        return (violations.map(\.text) + last).map(hidingSecrets)
     }
 
     /// True if the ``verdict`` is a pass.
@@ -96,6 +93,13 @@ public struct ScenarioRun: Sendable {
             let causes = times.map { (time: $0, cause: cause(at: $0)) }
             record.code?.explain(causes, focus: focus, healedAt: run.healedAt)
         }
+    }
+
+    /// Returns a text as every report must show it. The name of the file stays as it is, so that it can be opened.
+    func hidingSecrets(in text: String) -> String {
+        let name = scenario.source.name + ":"
+        guard let (before, after) = text.cut(at: name), name != ":" else { return record.secrets.hide(in: text) }
+        return record.secrets.hide(in: before) + name + hidingSecrets(in: after)
     }
 
     /// Returns the last changes of what the expectations measure that were violated at a time.

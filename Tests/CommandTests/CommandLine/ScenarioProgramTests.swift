@@ -68,6 +68,15 @@ struct ScenarioProgramTests {
         expectEqual(outcome.verdict, .passed, "\(outcome)")
     }
 
+    @Test func token_isHidden_inEachFormat() async throws {
+        write(#"token = "s3cret-one"  program "app" { command = "sleep 10; echo $CONSUL_HTTP_TOKEN; exit 1" }"#, to: "a.hcl")
+        let outcome = try await run([folder.path, "-report", "\(folder.path)/r.xml,\(folder.path)/r.json"])
+        for report in [outcome.output, read("r.xml"), read("r.json")] {
+            expect(report, contains: "hidden")
+            expect(!report.contains("s3cret"), report)
+        }
+    }
+
     @Test func folder_getsOneReport_withTheSameTimeInEachFormat() async throws {
         write(#"program "app" { command = "sleep 10; echo oops; exit 3" }"#, to: "a.hcl")
         write(#"step { put = "a" }"#, to: "b.hcl")

@@ -87,7 +87,7 @@ package struct RunTimeline: Sendable {
     func summary(of row: Row) -> String {
         let repetitions = row.repetitions.map { " (\($0.count) times until \(Self.format($0.until)))" } ?? ""
         let mark = row.violatedRule.map { "  <- " + $0 } ?? ""
-        return secrets.hide(in: row.text.withShortIDs).shortenedInTheMiddle(to: 320) + repetitions + mark
+        return secrets.hide(in: row.text).shortenedInTheMiddle(to: 320) + repetitions + mark
     }
 
     /// The most relevant rows as a table, with `...` where others are left out, and `!` before affected requests.

@@ -104,8 +104,7 @@ package final class TimelineRecorder {
         if let configuration = cluster.agents.first?.configuration {
             // The values of a real datacenter don't belong in the logs of CI.
             log.showsValues = configuration.simulation.copy == nil
-            log.secrets.add(configuration.acl.tokens.initialManagement)
-            hideSecrets(in: ConfigurationRecord(configuration).settings)
+            log.secrets.addAll(of: configuration)
         }
 
         cluster.journal.details = log
@@ -116,13 +115,13 @@ package final class TimelineRecorder {
         }
     }
 
-    private func hideSecrets(in document: JSONValue) {
-        for secret in TokenMask.secrets(in: document) {
-            log.secrets.add(secret)
-        }
-    }
-
     // MARK: Reading
+
+    /// The secrets of the configuration and of all requests so far.
+    package var secrets: SecretFilter {
+        get { log.secrets }
+        set { log.secrets = newValue }
+    }
 
     /// The run up to now.
     package var timeline: RunTimeline { timeline(until: nil, marking: nil) }
@@ -309,7 +308,7 @@ package final class TimelineRecorder {
         switch fault.fault {
         case .randomFaults: return
         case .trigger(let action, _, _, _, _, _): isInstantaneous = !action.takesTime
-        case .wire: hideSecrets(in: fault.injection.json)
+        case .wire: log.secrets.addAll(in: fault.injection.json)
         default: break
         }
         guard !isInstantaneous || !isOver else { return }
@@ -436,6 +435,20 @@ package final class TimelineRecorder {
             relevance: relevance,
             order: log.nextOrder()
         )
+    }
+}
+
+extension SecretFilter {
+    mutating func addAll(of configuration: AgentConfiguration) {
+        add(configuration.acl.tokens.initialManagement)
+        addAll(in: ConfigurationRecord(configuration).settings)
+    }
+
+    /// Adds the values of all fields that hold tokens.
+    package mutating func addAll(in document: JSONValue) {
+        for secret in TokenMask.secrets(in: document) {
+            add(secret)
+        }
     }
 }
 

@@ -108,6 +108,15 @@ package class Testbed {
         }
     }
 
+    /// Returns a text as the timeline would show it.
+    package func hidingSecrets(in text: String) -> String {
+        var secrets = driver.world.timeline?.secrets ?? SecretFilter()
+        if driver.world.timeline == nil, let configuration = cluster.agents.first?.configuration {
+            secrets.addAll(of: configuration)
+        }
+        return secrets.hide(in: text)
+    }
+
     /// Removes the starts of the simulated instances so far from the timeline.
     package func omitSetupFromTimeline() {
         driver.world.timeline?.removeEventsOfInstances()

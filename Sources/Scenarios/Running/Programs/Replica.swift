@@ -112,7 +112,7 @@ package final class Replica {
     package var hasFinished: Bool { lastExit?.status == 0 && runningSince == nil }
 
     /// The output for a report.
-    package var output: [String] { lines.map { $0.shortenedInTheMiddle(to: 300) } }
+    package var output: [String] { lines.map { testbed.hidingSecrets(in: $0).shortenedInTheMiddle(to: 300) } }
 
     /// Does with the program what the cluster has done with its process.
     package func follow(_ new: ApplicationProcess) {
@@ -233,7 +233,8 @@ package final class Replica {
         guard handle != nil else { return }
 
         let reason = reasonForExit
-        lastExit = (testbed.now, status, "exits with status \(status)" + (reason.isEmpty ? "" : " (\(reason))"))
+        let details = reason.isEmpty ? "" : " (\(testbed.hidingSecrets(in: reason)))"
+        lastExit = (testbed.now, status, "exits with status \(status)" + details)
         quickExits = testbed.now - (runningSince ?? testbed.now) < Self.minUptime ? quickExits + 1 : 0
         hasLeftChildren = handle?.hasChildren == true
         // SIGUSR1 stops HAProxy gracefully, and SIGWINCH does that for Apache.
