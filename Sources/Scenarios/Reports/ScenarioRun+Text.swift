@@ -141,6 +141,24 @@ extension ScenarioRun: CustomStringConvertible {
         return (parts + [Self.timing([raftMultiplier])]).joined(separator: ", ")
     }
 
+    /// Says whether a second run of a failure had the same result, and otherwise what differed.
+    package func comparison(with second: ScenarioRun) -> String {
+        let (first, other) = (failures, second.failures)
+        guard first != other else { return "A second run had the same failure." }
+
+        let cause = "The programs depend on more than the seed, such as threads or old files."
+        guard second.verdict.isFailure else { return "A second run did not fail. " + cause }
+
+        let new = other.first { !first.contains($0) }
+        guard Set(violations.map(\.what)) != Set(second.violations.map(\.what)) || problem?.kind != second.problem?.kind
+        else {
+            return "A second run had the same failure" + (new.map { ", with other details: " + $0 } ?? ".")
+        }
+
+        let difference = new.map { "with " + $0 } ?? "without " + (first.first { !other.contains($0) } ?? "")
+        return "A second run failed too, but \(difference). " + cause
+    }
+
     /// Formats the multipliers of one or more runs: `raft_multiplier 1 and 5`.
     package static func timing(_ multipliers: [Int]) -> String {
         "raft_multiplier " + Set(multipliers).sorted().map(String.init).joined(separator: " and ")

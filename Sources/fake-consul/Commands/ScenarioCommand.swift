@@ -164,13 +164,7 @@ struct ScenarioCommand: Sendable {
         guard !runtime.isCancelled() else { return run }
 
         var run = run
-        if second.failures == run.failures {
-            run.repetition = "A second run had the same failure."
-        } else {
-            let result = second.verdict.isFailure ? "failed too, but not in the same way" : "did not fail"
-            run.repetition =
-                "A second run \(result). The programs depend on more than the seed, such as threads or old files."
-        }
+        run.repetition = run.comparison(with: second)
         return run
     }
 

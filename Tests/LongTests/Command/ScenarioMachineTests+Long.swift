@@ -58,6 +58,14 @@ extension ScenarioProgramTests {
         try await expectRun(text, verdict: .failed, prints: "A second run did not fail.")
     }
 
+    @Test func failure_thatOnlyASecondRunHas_isNamed() async throws {
+        let text = """
+            program "app" { command = "sleep 12; mkdir once || exit 1; exec sleep 999" }
+            expect { that = "value of color = green" }
+            """
+        try await expectRun(text, verdict: .failed, prints: "A second run failed too, but with unexpected exit of app")
+    }
+
     @Test func shrinking_keepsTheProbeOfAValue() async throws {
         let text = """
             program "app" { command = "sleep 999" }
