@@ -8,6 +8,7 @@ a report is wrong or the browser reports an error. Skipped without Chromium.
 """
 
 import html
+import json
 import os
 import re
 import shutil
@@ -40,6 +41,19 @@ expect { always = "leader elected" }
 """
     % HOSTILE
 )
+# The program's heartbeats get a 404, its reads time out in the outage, and it then forgets its setting.
+OUTAGE = """
+given { put = "color"  value = "blue" }
+program "beat" { command = "while sleep 2; do curl -s -X PUT $CONSUL_HTTP_ADDR/v1/agent/check/pass/a; done" }
+program "app" {
+  command = "while sleep 1; do echo color=$(curl -sf -m 3 $CONSUL_HTTP_ADDR/v1/kv/color?raw); done"
+}
+program "watch" { command = "sleep 10; while sleep 1; do curl -s $CONSUL_HTTP_ADDR/v1/kv/color?index=999; done" }
+probe "setting" { of = "app"  output = "color" }
+step { at = "10s"  crash = "majority" }
+duration = "40s"
+expect { always = "value of setting = color=blue" }
+"""
 # It has no timeout.
 POLLER = "while :; do curl -s $CONSUL_HTTP_ADDR/v1/kv/color; sleep 20; done"
 
@@ -125,6 +139,31 @@ def check_programs(browser, folder):
     check("the timeline shows the exit", "app-1 exits with status 1" in timeline, timeline)
 
 
+def check_failures(browser, folder):
+    """The diagram draws each failure as one, and ends where the scenario does."""
+    path, data = os.path.join(folder, "outage.hcl"), os.path.join(folder, "outage.json")
+    with open(path, "w") as file:
+        file.write(OUTAGE)
+
+    _, texts = open_report(browser, folder, path, FAILED)
+    for text in ("20 of 20 failed", '"color=" from app-1', "no leader for 30s", "after the end"):
+        check("the diagram shows '%s'" % text, text in texts["diagram"], texts["diagram"])
+    check("the probe's lane has its values", "passes" not in texts["diagram"], texts["diagram"])
+    elections = texts["events"].count("becomes the leader")
+    check("the election after the end is left out", elections == 1, texts["events"])
+
+    subprocess.run([sys.argv[1], "scenario", "run", path, "-report", data], capture_output=True)
+    with open(data) as file:
+        run = json.load(file)
+    slots = {load["name"]: load["slots"] for load in run["loads"]}
+    in_outage = [(sent, failed) for at, sent, failed, _ in slots["app-1"] if at >= 10]
+    check("no request succeeds in the outage", set(in_outage) == {(1, 1)}, in_outage)
+    early = [sent for at, sent, _, _ in slots["watch-1"] if at < 10]
+    check("a blocking query is only drawn at its failure", not any(early), slots["watch-1"])
+    marks = [value["has_failed"] for value in run["probes"][0]["values"]]
+    check("the wrong value is marked", marks == [False, True], run["probes"])
+
+
 def check_command(browser, folder):
     """A comparison has a page for each value, with the output of its command."""
     command = ("-vary", "servers=3,5", "--", "sh", "-c", "echo oops$?; exit 1")
@@ -157,8 +196,9 @@ with tempfile.TemporaryDirectory() as directory:
     title, texts = open_report(chromium, directory, "leader-loss", PASSED)
     check("the title has the result", title == "leader-loss: passed", title)
     check("the verdict is first", texts["verdict"].startswith("✓ PASS"), texts["verdict"])
-    for text in ("crash leader", "no leader for", "candidate", "all faults healed", "orders"):
+    for text in ("crash leader", "no leader for", "candidate", "orders"):
         check("the diagram shows '%s'" % text, text in texts["diagram"], texts["diagram"])
+    check("no fault is left to heal", "healed" not in texts["diagram"], texts["diagram"])
 
     _, texts = open_report(chromium, directory, "careless-deployment", PASSED)
     for text in ("Service instances", "web-1", "down", "Calls"):
@@ -190,6 +230,7 @@ with tempfile.TemporaryDirectory() as directory:
     if tracing.is_permitted():
         check_exams(chromium, directory)
         check_programs(chromium, directory)
+        check_failures(chromium, directory)
         check_command(chromium, directory)
     else:
         print("SKIPPED: the reports of programs, because tracing is impossible here")

@@ -7,12 +7,16 @@ struct RequestEvent: Equatable {
         let isError: Bool
         let status: Int
         var took: Duration
-        /// The request and the start of the response; empty unless it is an error.
+        /// The request and the start of the response; empty unless it has failed.
         var message: String
         /// True if it counts at its arrival, like that of a blocking query, and not at the time of its request.
         var isBlocking = false
         /// True if it stands for a request that was due, but that its client was too busy to send.
         var isUnsent = false
+        /// The time for which it has waited as a blocking query, if `took` lacks that.
+        var blockedFor = Duration.zero
+        /// True if diagrams show it as failed, although it is no error. An example is a heartbeat that gets a 404.
+        var isShownAsFailed = false
     }
 
     var at = Duration.zero

@@ -247,7 +247,52 @@ extension ScenarioRun {
             ["replica": .string($0), "from": .seconds($1), "to": .seconds($2)]
         }
         let samples = load(probe.name, probe.source.json.memberText, clients: clients, report.samples)
-        return .object(samples.members + [("passes", .array(passes)), ("is_counted", .bool(report.isCounted))])
+        let own: JSONValue = [
+            "passes": .array(passes),
+            "values": .array(values(of: probe)),
+            "is_counted": .bool(report.isCounted),
+        ]
+        return .object(samples.members + own.members)
+    }
+
+    /// Returns the periods in which each replica had a value. Empty unless an expectation is about the probe's value.
+    private func values(of probe: Probe) -> [JSONValue] {
+        var samples: [Sample] = []
+        var failures: [(at: Duration, expectation: Expectation)] = []
+        for case (let index, let expected?) in record.resolved.expectations.enumerated()
+        where expected.condition.measure == .value && expected.condition.subject == probe.name {
+            guard case .series(let series)? = record.history.observations[index], case .polls(let all) = series.samples
+            else { continue }
+
+            samples = all
+            failures += checks[index].failedAt.map { [($0, expected.expectation)] } ?? []
+        }
+
+        // A label names its replica.
+        var periods: [(text: Sample.Text, from: Duration, to: Duration)] = []
+        var open: [String: Int] = [:]
+        for (sample, next) in zip(samples, samples.dropFirst().map(\.at) + [duration]) where next > .zero {
+            open = open.filter { label, _ in sample.texts.contains { $0.label == label } }
+            for text in sample.texts {
+                let position = open[text.label] ?? periods.count
+                periods += position == periods.count ? [(text, max(.zero, sample.at), next)] : []
+                periods[position].to = next
+                open[text.label] = position
+            }
+        }
+
+        return periods.enumerated().compactMap { position, period -> JSONValue? in
+            let hasFailed = failures.contains { time, expectation in
+                (period.from...period.to).contains(time) && !expectation.accepts(Sample(texts: [period.text]))
+            }
+            guard hasFailed || position < Self.maxValues else { return nil }
+            return [
+                "value": .string(period.text.label),
+                "from": .seconds(period.from),
+                "to": .seconds(period.to),
+                "has_failed": .bool(hasFailed),
+            ]
+        }
     }
 
     /// The requests of each replica to Consul.
@@ -321,6 +366,7 @@ extension ScenarioRun {
 
     private static let maxFailures = 200
     private static let maxNotifications = 1_000
+    private static let maxValues = 1_000
     private static let slots = 120
 
     private func load(_ number: Int) -> JSONValue {
@@ -337,14 +383,14 @@ extension ScenarioRun {
     private func events(_ requests: [JournalEntry]) -> [RequestEvent] {
         requests.flatMap { request -> [RequestEvent] in
             let at = request.at - record.startedAt
-            guard at >= .zero else { return [] }
+            guard at >= .zero, at < duration else { return [] }
 
             let sent = RequestEvent(at: at, load: 0, client: 0, response: nil)
             guard let took = request.duration else { return [sent] }
 
             let message = "\(request.method) \(request.path): \(request.explanation)"
             let response = RequestEvent.Response(
-                isError: request.hasFailed,
+                isError: request.isShownAsFailed,
                 status: request.status ?? 0,
                 took: took,
                 message: String(message.prefix(200))
@@ -364,25 +410,31 @@ extension ScenarioRun {
         var slots: [Int: (requests: Int, errors: Int, slowest: Duration)] = [:]
         var failures: [JSONValue] = []
         for event in events {
-            // An unsent request belongs to the time at which it was due.
-            let delay = event.response?.isUnsent == true ? event.response?.took : nil
-            let slotIndex = Int(max(.zero, event.at - (delay ?? .zero)) / slot)
+            // A response belongs to the time of its request, so that each request is drawn once.
+            guard event.countsAt >= .zero else { continue }
+
+            let slotIndex = Int(event.countsAt / slot)
             guard let response = event.response else {
                 slots[slotIndex, default: (0, 0, .zero)].requests += 1
                 continue
             }
 
             slots[slotIndex, default: (0, 0, .zero)].slowest = max(slots[slotIndex]?.slowest ?? .zero, response.took)
-            slots[slotIndex]?.requests += response.isUnsent ? 1 : 0
-            guard response.isError else { continue }
+            guard response.isError || response.isShownAsFailed else { continue }
 
-            slots[slotIndex, default: (0, 0, .zero)].errors += 1
+            // A blocking query can begin long before the fault that ends it, so it moves to the time of its failure.
+            let sent = event.at - response.took - response.blockedFor
+            if !response.isUnsent, sent >= .zero {
+                slots[Int(sent / slot)]?.requests -= 1
+            }
+            slots[slotIndex]?.requests += 1
+            slots[slotIndex]?.errors += 1
             guard failures.count < Self.maxFailures, !response.isUnsent else { continue }
 
             let parts = response.message.split(separator: ": ", maxSplits: 1).map { JSONValue.string(String($0)) }
             failures.append(
                 .array([
-                    .seconds(event.at),
+                    .seconds(event.countsAt),
                     .number(event.client + 1),
                     parts.first ?? "",
                     .number(response.status),

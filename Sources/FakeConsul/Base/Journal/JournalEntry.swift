@@ -49,6 +49,8 @@ public struct JournalEntry: Sendable, Hashable {
     public let isError: Bool
     /// True if the request has ended without a result. A client that disconnects is assumed to have timed out.
     package let hasFailed: Bool
+    /// See `JournalRecord.isShownAsFailed`.
+    package let isShownAsFailed: Bool
     /// The response status; nil if there is no response (yet), and for DNS queries.
     public let status: Int?
     /// The response code of a DNS response, such as `NXDOMAIN`.
@@ -115,6 +117,7 @@ public struct JournalEntry: Sendable, Hashable {
         explanation = record.explanation
         isError = record.isError
         hasFailed = record.isErrorOrHangUp && (record.networkError != nil || !record.hasResultInStatus)
+        isShownAsFailed = record.isShownAsFailed
         status = record.status == 0 || record.networkError != nil ? nil : record.status
         dnsStatus = record.dnsCode.map(DNSResponseCode.name)
         responseIndex = record.responseIndex == 0 ? nil : record.responseIndex

@@ -112,6 +112,15 @@ extension JournalRecord {
     /// True if the client got an error or no response, including when it disconnected first.
     var isErrorOrHangUp: Bool { isError || status == 0 && dnsCode == nil && endedAt != nil }
 
+    /// True if timelines and diagrams show the request as failed.
+    ///
+    /// Besides errors, that is a write whose session or check is gone, and a request that its client has given up on.
+    /// A client may cancel a blocking query that it no longer needs, unless a fault has kept the response from it.
+    var isShownAsFailed: Bool {
+        isError || status == 404 && method != .get && method != .head
+            || isErrorOrHangUp && (parkedAt == nil || isAffected)
+    }
+
     var longestWait: Duration { QueryParameters.parse(query).longestWait }
 
     /// True if the returned data had been overwritten at least a second earlier. Followers always lag slightly.

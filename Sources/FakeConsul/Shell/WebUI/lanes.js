@@ -53,9 +53,15 @@ export const stepsOf = ({ steps = [] }) =>
 
 export const verdictMarks = { passed: "✓", failed: "✗", inconclusive: "?" };
 
+// A job can fail after the scenario's end, which is also that of the diagram.
 export const expectationsOf = ({ expectations = [], seconds }) =>
   expectations.map(({ verdict, what, reason, at }) =>
-    instant(at ?? seconds, verdict, verdictMarks[verdict], what + (reason && `: ${reason}`)),
+    instant(
+      Math.min(at ?? seconds, seconds),
+      verdict,
+      verdictMarks[verdict],
+      what + (reason && `: ${reason}`) + (at > seconds ? ` (after the end, at ${time(at)})` : ""),
+    ),
   );
 
 export const failedExpectationsOf = (run) =>
@@ -63,16 +69,39 @@ export const failedExpectationsOf = (run) =>
     .filter((item) => item.kind === "failed")
     .sort(byTime);
 
-export const healingOf = ({ faults, healed_at: at }) =>
-  faults.length && at != null ? [instant(at, "healed", "✓", "all faults healed")] : [];
+export const healingOf = ({ healed_at: at, seconds }) =>
+  at == null ? [] : [instant(seconds, "healed", "✓", "all faults healed after the end")];
+
+// Returns the parts of a scenario's run that go on after its end, without what came after it. The
+// cluster then heals and converges, but no expectation is about that time.
+export function untilEnd(run) {
+  const { seconds } = run;
+  const clipStates = (machine) => ({
+    ...machine,
+    states: machine.states.filter(([since]) => since < seconds || !since),
+  });
+  const clipSpans = (spans) =>
+    spans
+      .filter(({ from }) => from < seconds || !from)
+      .map((span) => ({ ...span, to: span.to < seconds ? span.to : null }));
+
+  return {
+    agents: run.agents.map(clipStates),
+    instances: run.instances.map(clipStates),
+    replicas: run.replicas.map(clipStates),
+    faults: clipSpans(run.faults),
+    locks: clipSpans(run.locks),
+    watches: run.watches.filter(([at]) => at < seconds),
+  };
+}
 
 // Returns a fault's kind, or for a named failure its name.
 export const kindOf = ({ what, detail }) => (what === "fail" ? detail : what);
 
-// Returns the faults that ended before all faults were healed.
-export const endingsOf = ({ faults, healed_at: healed }) =>
+// Returns the faults that have ended.
+export const endingsOf = ({ faults }) =>
   faults
-    .filter(({ from, to }) => to > from && to < (healed ?? Infinity))
+    .filter(({ from, to }) => to > from)
     .map(({ what, detail, agents, to }) =>
       instant(
         to,
@@ -283,13 +312,22 @@ function replicaLanes(run) {
   return withTitle("Programs", lanes);
 }
 
-// Shows when each replica passes a probe. Its samples are drawn like requests only if an expectation
-// counts them, because a standby that doesn't pass is no error.
+// Shows what the expectations read from a probe: its values, or else when each replica passes it. Its
+// samples are drawn like requests only if an expectation counts them, because a standby that doesn't
+// pass is no error.
 function probeLanes({ probes = [] }) {
   const lanes = probes.flatMap((probe) => {
     const key = `probe ${probe.name}`;
-    if (probe.is_counted) {
-      return [laneOf(key, probe.name, [probe], probe.what)];
+    const values = probe.values.map(({ value, from, to, has_failed: hasFailed }) => ({
+      from,
+      to,
+      kind: hasFailed ? "wrong-value" : "lock",
+      label: value,
+      more: probe.name,
+    }));
+    if (probe.is_counted || values.length) {
+      const samples = probe.is_counted ? [laneOf(key, probe.name, [probe], probe.what)] : [];
+      return [...samples, ...rowsOf(key, values)];
     }
 
     const passes = probe.passes.map(({ replica, from, to }) => ({

@@ -349,10 +349,12 @@ extension LoadReader.Client {
             seconds[last].outdated += 1
         }
 
-        // A client that gives up on a request because of a fault has timed out.
-        guard record.isError || record.isErrorOrHangUp && record.isAffected else { return }
+        guard record.isShownAsFailed else { return }
 
+        // The request moves to the time of its failure. An update can thus have a negative number.
+        seconds[last].requests -= 1
         let failed = position(of: record.failureTime - origin)
+        seconds[failed].requests += 1
         seconds[failed].errors += 1
         if seconds[failed].errors <= LoadReader.maxFailures {
             failures.append(record)

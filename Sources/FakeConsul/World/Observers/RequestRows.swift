@@ -133,34 +133,22 @@ struct RequestRows {
     }
 
     private func outcome(of record: JournalRecord) -> (text: String, relevance: RunTimeline.Relevance) {
-        if let error = record.networkError {
-            return (error, .error)
-        }
-        if record.isRefused {
-            return ("connection refused", .error)
-        }
-        if let code = record.dnsCode {
-            return (DNSResponseCode.name(of: code), record.isError ? .error : .routine)
-        }
-        if record.endedAt == nil {
+        if record.endedAt == nil, record.networkError == nil, !record.isRefused {
             return ("still waiting", end - record.at < Self.slowRequest || waitsAsRequested(record) ? .routine : .error)
         }
-        if record.method == .dns {
-            return ("no response", .error)
+        if record.isShownAsFailed || record.networkError != nil || record.isRefused {
+            return (failure(of: record), .error)
         }
-        if record.status == 0, record.wakeReason == .hangUp {
+        if let code = record.dnsCode {
+            return (DNSResponseCode.name(of: code), .routine)
+        }
+        if record.status == 0 {
             // A program that exits leaves its blocking queries behind.
             let isExit = end - (record.endedAt ?? end) < .milliseconds(100) && waitsAsRequested(record)
-            return ("the client disconnected", isExit ? .routine : .error)
-        }
-        if record.status == 0 || record.isTruncated {
-            return ("connection reset", .error)
+            return ("the client disconnected", isExit ? .routine : .change)
         }
 
         let content = record.details?.content ?? ""
-        if record.isError {
-            return ("\(record.status) \(content)".trimmingASCIISpaces(), .error)
-        }
         if content == "false", let delayEnd = record.details?.lockDelayEnd {
             return ("200 false (lock-delay until \(RunTimeline.format(delayEnd - origin)))", .error)
         }
@@ -170,12 +158,29 @@ struct RequestRows {
             return ("200 false" + (meanings.first { query.has($0.0) }?.1 ?? ""), .change)
         }
 
-        // A write gets a 404 if its session or check is gone.
-        let isRejected = record.status == 404 && record.method != .get
         let isSlow =
             record.requestIndex == 0 && record.parkedAt == nil
             && (record.endedAt ?? end) - record.at >= Self.slowRequest
-        return ("\(record.status) \(content)".trimmingASCIISpaces(), isRejected || isSlow ? .error : .routine)
+        return ("\(record.status) \(content)".trimmingASCIISpaces(), isSlow ? .error : .routine)
+    }
+
+    private func failure(of record: JournalRecord) -> String {
+        if let error = record.networkError {
+            return error
+        }
+        if record.isRefused {
+            return "connection refused"
+        }
+        if record.method == .dns {
+            return record.dnsCode.map(DNSResponseCode.name) ?? "no response"
+        }
+        if record.status == 0, record.wakeReason == .hangUp {
+            return "the client disconnected"
+        }
+        if record.status == 0 || record.isTruncated {
+            return "connection reset"
+        }
+        return "\(record.status) \(record.details?.content ?? "")".trimmingASCIISpaces()
     }
 
     /// Returns true for a stream, and for a blocking query whose wait time is not over.

@@ -117,8 +117,10 @@ final class RequestTracker {
             isError: isError,
             status: request.status ?? 0,
             took: (request.duration ?? .zero) - (request.blockedFor ?? .zero),
-            message: isError ? "\(request.method) \(request.path): \(request.explanation)".truncated : "",
-            isBlocking: request.blockedFor != nil
+            message: request.isShownAsFailed ? "\(request.method) \(request.path): \(request.explanation)".truncated : "",
+            isBlocking: request.blockedFor != nil,
+            blockedFor: request.blockedFor ?? .zero,
+            isShownAsFailed: request.isShownAsFailed
         )
         append(RequestEvent(load: sender, response: response), at: testbed.now)
 
