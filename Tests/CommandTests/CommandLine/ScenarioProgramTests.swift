@@ -69,7 +69,10 @@ struct ScenarioProgramTests {
     }
 
     @Test func token_isHidden_inEachFormat() async throws {
-        write(#"token = "s3cret-one"  program "app" { command = "sleep 10; echo $CONSUL_HTTP_TOKEN; exit 1" }"#, to: "a.hcl")
+        write(
+            #"token = "s3cret-one"  program "app" { command = "sleep 10; echo $CONSUL_HTTP_TOKEN; exit 1" }"#,
+            to: "a.hcl"
+        )
         let outcome = try await run([folder.path, "-report", "\(folder.path)/r.xml,\(folder.path)/r.json"])
         for report in [outcome.output, read("r.xml"), read("r.json")] {
             expect(report, contains: "hidden")

@@ -49,6 +49,9 @@ struct SeriesChangeTests {
         let events = [response(at: 1, took: 1, "500"), response(at: 5, took: 3), response(at: 9, took: 1)]
         let errors = Series(.events(events, .errorPercentage))
         expectEqual(try changes("errors < 1%", errors, at: 10), ["1 errors: 1 (was 0), because of 500"])
-        expectEqual(try changes("p99 < 2s", Series(.events(events, .percentile(99))), at: 10), ["5 slowest: 3s (was 1s)"])
+        expectEqual(
+            try changes("p99 < 2s", Series(.events(events, .percentile(99))), at: 10),
+            ["5 slowest: 3s (was 1s)"]
+        )
     }
 }

@@ -76,7 +76,8 @@ package struct SecretFilter: Sendable {
 
         for text in secrets.sorted(by: >) {
             let secret = Array(text.withShortIDs.utf8)
-            let isWord = text.count <= Self.maxWordLength && (text.allSatisfy(\.isLetter) || text.allSatisfy(\.isNumber))
+            let isWord =
+                text.count <= Self.maxWordLength && (text.allSatisfy(\.isLetter) || text.allSatisfy(\.isNumber))
             var limit = bytes.count
             for start in bytes.indices.reversed() where bytes[start] == secret[0] && !isInWord(start - 1) {
                 let length = zip(bytes[start..<limit], secret).prefix { $0 == $1 }.count

@@ -133,7 +133,9 @@ struct DataChanges {
                 let isExplained =
                     check.value.status == .critical && !check.value.type.isEmpty && !check.value.output.isEmpty
                 let output = isExplained ? ": " + check.value.output.shortenedInTheMiddle(to: 140) : ""
-                states["check \(check.value.id) on \(node)"] = ("\(check.value.title) on \(node)", check.value.status.name, output)
+                states["check \(check.value.id) on \(node)"] = (
+                    "\(check.value.title) on \(node)", check.value.status.name, output
+                )
             }
         }
 

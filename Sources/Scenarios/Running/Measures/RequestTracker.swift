@@ -117,7 +117,8 @@ final class RequestTracker {
             isError: isError,
             status: request.status ?? 0,
             took: (request.duration ?? .zero) - (request.blockedFor ?? .zero),
-            message: request.isShownAsFailed ? "\(request.method) \(request.path): \(request.explanation)".truncated : "",
+            message: request.isShownAsFailed
+                ? "\(request.method) \(request.path): \(request.explanation)".truncated : "",
             isBlocking: request.blockedFor != nil,
             blockedFor: request.blockedFor ?? .zero,
             isShownAsFailed: request.isShownAsFailed

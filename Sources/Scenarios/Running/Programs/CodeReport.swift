@@ -87,7 +87,11 @@ struct CodeReport: Sendable {
     /// - Parameters:
     ///   - failures: in order; empty if the run has passed.
     ///   - healedAt: the time of the final healing.
-    mutating func explain(_ failures: [(time: Duration, cause: RunTimeline.Cause)], focus: Duration, healedAt: Duration?) {
+    mutating func explain(
+        _ failures: [(time: Duration, cause: RunTimeline.Cause)],
+        focus: Duration,
+        healedAt: Duration?
+    ) {
         guard let logs = logs.take() else { return }
 
         let start = logs.start
