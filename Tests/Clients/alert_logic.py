@@ -20,7 +20,6 @@ import tempfile
 
 import tracing
 
-ERROR = 1
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 EXAMPLES = ROOT / "Examples/alerts"
 BINARY = sys.argv[1]
@@ -152,7 +151,7 @@ def check_slow_rules_in_real_prometheus():
         ("dead-server", {"expr": 'up{job="consul"} == 0', "for": "10m"}, "failed: late: "),
         (
             "election",
-            {"expr": "sum(increase(consul_raft_state_leader[20m])) > 0", "for": "12m"},
+            {"expr": "sum(increase(consul_raft_state_leader[10m])) > 0", "for": "8m"},
             "failed: Slow ",
         ),
         # The healthy cluster reaches this number of scrapes, but only in a full range.
@@ -160,11 +159,6 @@ def check_slow_rules_in_real_prometheus():
             "election",
             {"expr": 'increase(consul_api_http_count{path="v1_agent_metrics"}[20m]) > 70'},
             "failed: Slow",
-        ),
-        (
-            "dead-server",
-            {"expr": 'avg_over_time(up{job="consul"}[6h]) < 0.9'},
-            "inconclusive: Slow: its range",
         ),
     ]:
         with copy_of_examples() as folder:
@@ -175,17 +169,13 @@ def check_slow_rules_in_real_prometheus():
         expect(is_right, f"{rule} in {outage}", row)
 
 
-def check_rejection_beside_real_prometheus(block, message):
+def check_warning_of_a_range_beyond_the_warm_up():
     with copy_of_examples() as folder:
-        expression = 'avg_over_time(up{job="consul"}[5m]) < 0.7'
-        write_rules(folder, [{"alert": "Slow", "expr": expression}])
-        file = folder / "pipeline/monitor.hcl"
-        file.write_text(f'{file.read_text()}\n{block}\nstep {{ crash = "s2" }}\n')
-        result = subprocess.run(
-            [BINARY, "scenario", "run", file, "-seed=1"], text=True, capture_output=True
-        )
-    if result.returncode != ERROR or message not in result.stderr:
-        problems.append(f"{block} was not rejected beside Prometheus: {result}")
+        write_rules(folder, [{"alert": "Slow", "expr": 'avg_over_time(up{job="consul"}[6h]) < 0.9'}])
+        flags = ["-only=dead-server", "-seed=1", "-warm-up=1m"]
+        command = [BINARY, "alerts", "test", folder / "pipeline/monitor.hcl", *flags]
+        text = subprocess.run(command, text=True, capture_output=True).stdout
+    assert "pass -warm-up 6h" in " ".join(text.split()), text
 
 
 def write_rules(folder, rules):
@@ -208,10 +198,7 @@ if not tracing.is_permitted():
 check_examples()
 check_report_of_real_prometheus()
 check_slow_rules_in_real_prometheus()
-check_rejection_beside_real_prometheus(
-    'program "batch" { command = "sleep 90"  job = true }', "could miss the steps"
-)
-check_rejection_beside_real_prometheus('given { crash = "s3" }', "leaves it no history")
+check_warning_of_a_range_beyond_the_warm_up()
 for path, missed in list(MISSES.items())[: None if IS_COMPLETE else 1]:
     check_agreement(ROOT / path, missed)
 sys.exit("\n".join(problems) or None)

@@ -373,7 +373,9 @@ extension History {
             return "never evaluated, because \(event) between 0s and the end; if that comes later, increase duration"
         case .after(let step, _), .during(let step, _):
             guard let finish = scenario.steps[step].finish(ifStartedAt: steps[step].starts.first) else {
-                return "never evaluated, because the scenario ended before its step; remove duration, or increase it"
+                let event = steps[step].starts.isEmpty ? "started" : "finished"
+                let cure = scenario.duration == nil ? "" : "; increase duration, or remove it"
+                return "never evaluated, because its step had not \(event) at the end" + cure
             }
             let problem = "its step has not finished"
             return ending.undecided(problem, until: max(finish, end) + max(timeLimit, Scenario.timeAfterSteps))

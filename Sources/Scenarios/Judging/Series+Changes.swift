@@ -56,22 +56,27 @@ extension Series {
     ) -> [Change] {
         guard let last = samples.last else { return [] }
 
-        func label(_ sample: Sample) -> String {
-            expectation.threshold.label(of: sample, forAll: expectation.hasToHold)
+        func labels(_ sample: Sample) -> [String] {
+            sample.texts.isEmpty ? [expectation.threshold.label(of: sample)] : sample.texts.map(\.label)
         }
 
-        func value(_ sample: Sample) -> String {
-            label(sample) + (sample.detail.isEmpty ? "" : ": " + sample.detail)
+        /// Of several replicas, it only names those that differ in the other sample.
+        func value(_ sample: Sample, beside other: Sample) -> String {
+            let own = labels(sample).filter { !labels(other).contains($0) }
+            return (own.isEmpty ? labels(sample) : own).prefix(3).joined(separator: ", ")
+                + (sample.detail.isEmpty ? "" : ": " + sample.detail)
         }
 
         let positions = samples.indices.dropFirst().reversed().prefix { samples[$0].at >= .zero }
-        guard let latest = positions.first(where: { label(samples[$0]) != label(samples[$0 - 1]) }) else {
-            return [Change(at: .nanoseconds(-1), text: "\(name): \(label(last)) since the start", isInitial: true)]
+        guard let latest = positions.first(where: { labels(samples[$0]) != labels(samples[$0 - 1]) }) else {
+            let label = expectation.threshold.label(of: last, forAll: expectation.hasToHold)
+            return [Change(at: .nanoseconds(-1), text: "\(name): \(label) since the start", isInitial: true)]
         }
 
         let onset = positions.first { expectation.accepts(samples[$0 - 1]) && !expectation.accepts(samples[$0]) }
-        return Set([onset ?? latest, latest]).sorted().map {
-            Change(at: samples[$0].at, text: "\(name): \(value(samples[$0])) (was \(value(samples[$0 - 1])))")
+        return Set([onset ?? latest, latest]).sorted().map { position in
+            let (old, new) = (samples[position - 1], samples[position])
+            return Change(at: new.at, text: "\(name): \(value(new, beside: old)) (was \(value(old, beside: new)))")
         }
     }
 
@@ -89,11 +94,14 @@ extension Series {
             }
         }
 
-        // A response after the window counts at its last moment.
+        // A response or a recovery after the window counts at its last moment.
         let isFinal = failure >= window.end - .nanoseconds(1)
-        for event in events where (event.at <= failure || isFinal && event.countsAt < window.end) && stats.add(event) {
+        for event in events where (event.at <= failure || isFinal) && stats.add(event) {
             let reason = event.response.map { $0.isUnsent ? "a request that was due but not sent" : $0.message }
             record(stats.sample(at: event.at).number ?? 0, at: event.at, reason ?? "")
+        }
+        if isFinal {
+            record(stats.sample(at: window.scenarioEnd).number ?? 0, at: failure, "")
         }
         for (time, waited) in openRequests where isFinal && statistic.includesWaits && window.counts(time) {
             record(Double(waited.nanoseconds), at: time, "a request without a response")

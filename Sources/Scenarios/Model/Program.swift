@@ -198,8 +198,12 @@ extension Scenario {
         do {
             return try ResolvedScenario(self)
         } catch {
-            guard command == nil, let withCommand = try? ResolvedScenario(adding(command: [])) else { throw error }
-            return withCommand
+            guard command == nil else { throw error }
+
+            let withCommand = Result { () throws(FakeConsulError) in try ResolvedScenario(adding(command: [])) }
+            // An error about the command's name would hide the file's real mistake.
+            let isAboutCommand = error.reason.contains(GoQuote.quote(Program.commandName))
+            return try withCommand.mapError { isAboutCommand ? $0 : error }.get()
         }
     }
 

@@ -26,7 +26,7 @@ extension OutageTest {
         var lines = ["\(counted(rows.count, "outage")): \(counts). Their targets were \(targets.text)."]
         if seeds > 1 {
             lines.append(
-                "Each began at \(seeds) or more moments between two scrapes, and the table shows the worst run."
+                "Each began at \(seeds) or more moments between two scrapes, and the table shows a failed run, or else the slowest."
             )
         }
         if rows.contains(where: \.outage.isPageDue) {

@@ -215,6 +215,8 @@ extension ScenarioRun: CustomStringConvertible {
 
         for (agent, states) in timeline.states.enumerated() {
             for (last, state) in zip(states, states.dropFirst()) where state.phase != last.phase {
+                guard state.since != record.healedAt || state.since < end else { continue }
+
                 let term = state.phase == .leader ? " in term \(state.term)" : ""
                 let text = "\(record.agents[agent].name): \(state.phase.rawValue)\(term)"
                 events.append(Event(at: state.since, text: text))

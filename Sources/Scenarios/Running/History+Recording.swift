@@ -18,7 +18,11 @@ extension History {
 
         let limits = LimitLog(run)
         for index in resolved.expectations.indices {
-            guard let window = Window(resolved.period(of: index), in: self) else { continue }
+            // The alerts are only evaluated at the end, which an aborted run has not reached.
+            let needsRules = resolved.expectations[index].map { run.scenario.needsRules(for: $0.condition) } ?? false
+            guard let window = Window(resolved.period(of: index), in: self), ending != .abort || !needsRules else {
+                continue
+            }
             observations[index] = run.observation(for: index, in: window, limits)
         }
     }

@@ -305,7 +305,8 @@ package final class RunningScenario {
         if steps.times[number].starts.count == 1 {
             defaultEnd.measureExpiry()
         }
-        if !action.isFault {
+        // The cluster records its own faults.
+        if !action.isFault || scenario.receiver(crashedBy: action) != nil {
             recorder?.noteStep(scenario.steps[number].what, from: "step \(number + 1)")
         }
         if programs?.requestsBeforeSteps == nil {
@@ -438,7 +439,8 @@ package final class RunningScenario {
             return testbed.after(.seconds(1)) { [self] in awaitJobs(since: start, isFirst: false) }
         }
         guard isCommand else {
-            let outcome = LimitLog(self).outcome(.failed(problem), at: now, dependingOn: .programs)
+            let text = "\(problem) \(limit) after the end; if it needs longer, increase convergence_timeout"
+            let outcome = LimitLog(self).outcome(.failed(text), at: now, dependingOn: .programs)
             let verdict = outcome.judgement.verdict
             return finish(with: (verdict.isFailure ? .notConverged : .aborted, verdict.reason))
         }

@@ -132,7 +132,7 @@ final class StepRunner {
     // MARK: Performing steps
 
     private func perform(_ number: Int, repetitions: Int) {
-        guard !run.hasEnded else { return }
+        guard !run.hasEnded, run.ending != .commandExit else { return }
 
         let step = scenario.steps[number]
         times[number].starts.append(run.now)
@@ -274,7 +274,7 @@ final class StepRunner {
     func checkCompletion() {
         for step in progress.indices where scenario.steps[step].hasStages {
             if times[step].began != nil, !healed.contains(step), progress[step] != .finished {
-                run.recordDoubt("step \(step + 1)", "the scenario ended before it did")
+                run.recordDoubt("step \(step + 1)", "the scenario ended before it did; increase duration, or remove it")
             }
         }
         guard run.ending != .commandExit else { return }

@@ -46,8 +46,6 @@ struct Timeline {
     private static let maxWatchEvents = 10_000
     /// The leader of each datacenter and term.
     private var leaders: [String: [UInt64: Int]] = [:]
-    /// The datacenters whose first leader is known.
-    private var datacentersWithLeader: Set<String> = []
     /// The elections since the scenario's start, in order.
     private(set) var elections: [(datacenter: String, at: Duration)] = []
     /// A description of two leaders in the same term; nil if that never happened.
@@ -86,7 +84,8 @@ struct Timeline {
             if let other = leaders[datacenter]?[term], other != agent {
                 safetyViolation = "\(agents[other].name) and \(agents[agent].name) were both leader in term \(term)"
             }
-            if leaders[datacenter]?[term] == nil, !datacentersWithLeader.insert(datacenter).inserted {
+            // A server that leads in its first state was elected before the scenario.
+            if leaders[datacenter]?[term] == nil, states[agent].count > 1 {
                 elections.append((datacenter, now))
             }
 

@@ -36,6 +36,8 @@ final class CatalogDiscovery {
     let agent: Int
     /// The labels of each service's instances, before relabelling.
     private(set) var instances: [String: [LabelSet]] = [:]
+    /// False until the first scrape, which stands for a Prometheus that has long known its targets.
+    var delaysChanges = false
     private let testbed: Testbed
     private let token: String
     private let start: Instant
@@ -59,7 +61,8 @@ final class CatalogDiscovery {
             watch("/v1/health/service/" + service) { [weak self] entries in
                 guard let self else { return }
                 let found = entries.elements.compactMap(labels)
-                testbed.after(Self.propagationDelay) { [weak self] in self?.instances[service] = found }
+                let delay = delaysChanges ? Self.propagationDelay : .zero
+                testbed.after(delay) { [weak self] in self?.instances[service] = found }
             }
         }
     }

@@ -133,6 +133,9 @@ final class ScrapeLog {
         self.lengthOfPast = lengthOfPast
         origin = testbed.now - lengthOfPast
         for pool in pools {
+            for discovery in pool.discoveries {
+                discovery.delaysChanges = true
+            }
             scrape(pool, at: lengthOfPast)
         }
     }

@@ -57,7 +57,7 @@ struct AlertSubject: Sendable {
         var scenario = try Scenario(
             parsing: """
                 clients = 1
-                duration = "150s"
+                duration = "151s"
                 prometheus { rules = ["a.yml"] }
                 given { register = "web" }
                 \(steps)

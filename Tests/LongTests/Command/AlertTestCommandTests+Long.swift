@@ -24,13 +24,12 @@ extension AlertTestCommandTests {
             ),
             // Only some moments are unlucky.
             ("-only election -group-wait 0s", "{alert: A, expr: up == 0}", .failed, " of 4 runs"),
-            ("-only dead-server -deadline 81s", down, .failed, " of 16 runs"),
             // Late, and missing
             (
                 "-only dead-server -seed 1", "{alert: A, expr: up == 0, for: 5m}", .failed,
-                "after 5m48s, and the limit is 2m"
+                "after 5m47s, and the limit is 2m"
             ),
-            ("-only dead-server -seed 1 -deadline 6m", "{alert: A, expr: up == 0, for: 5m}", .passed, "after 5m48s"),
+            ("-only dead-server -seed 1 -deadline 6m", "{alert: A, expr: up == 0, for: 5m}", .passed, "after 5m47s"),
             ("-only dead-client -seed 1", down, .failed, "no page within 10m"),
             (
                 "-only dead-server -seed 1", "{alert: A, expr: 'avg_over_time(up[15m]) < 0.1'}", .failed,
@@ -125,7 +124,7 @@ extension AlertTestCommandTests {
             ("lost-quorum,token-without-rights,deleted-token", poller(), .passed, "blind to pager"),
             (
                 "election",
-                #"receiver "pager" {} program "m" { command = "curl consul.example; sleep 99; curl pager; sleep 9999" }"#,
+                #"receiver "pager" {} program "m" { command = "curl consul.example; sleep 999; curl pager; sleep 9999" }"#,
                 .inconclusive, "without any step"
             ),
             ("deleted-token", poller(heartbeat: "switch") + #"datacenters = "dc1=3,dc2=1""#, .passed, "blind to pager"),
@@ -317,6 +316,13 @@ extension AlertTestCommandTests {
         )
         expectEqual(outcome.verdict, verdict, "\(outcome)")
         expect(outcome.output + outcome.errors, contains: text)
+    }
+
+    @Test(arguments: [("88s", 16), ("2m", 4)])
+    func pageThatOnlyJustComesInTime_getsFurtherSeeds(deadline: String, count: Int) async throws {
+        let outcome = try await run("a.yml -only dead-server -json -deadline " + deadline)
+        let report = try require(JSONValue.reading(Array(outcome.output.utf8)), "\(outcome)")
+        expectEqual(report.list("outages").first?.list("runs").count, count)
     }
 
     @Test func jobWithoutItsMetricsPath_getsAWarning() async throws {

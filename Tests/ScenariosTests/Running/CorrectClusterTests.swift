@@ -100,12 +100,12 @@ struct CorrectClusterTests {
         expect(run.passed, "\(run)")
     }
 
-    @Test func twoHolders_fail_evenAfterTheHealing() throws {
+    @Test func twoHolders_afterTheHealing_doNotCount() throws {
         let run = try run(
             #"load "a" { lockers = 2  lock = "a"  hold_time = "10m"  misbehavior = "keeps a lost lock" }"#,
             #"step { at = "10s"  stop = "a"  clients = 1 }"#,
             #"expect { always = "holders of a <= 1" }"#
         )
-        expectEqual(run.failures, ["always holders of a <= 1 (got 2)"])
+        expectEqual(run.failures, [])
     }
 }

@@ -52,7 +52,7 @@ extension RunTimeline {
         let first = rows.firstIndex { $0.isStep || $0.isStartOfFault }
         var candidates = rows.indices.filter { position in
             let row = rows[position]
-            if let first, position < first {
+            if let first, row.time < rows[first].time {
                 // One row can stand for errors that have begun earlier, and go on.
                 let last = row.repetitions?.until ?? row.time
                 return start == nil && row.relevance >= .error && last > rows[first].time

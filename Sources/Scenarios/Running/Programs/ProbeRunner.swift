@@ -136,9 +136,12 @@ final class ProbeRunner {
     // MARK: Sampling
 
     func record(line: String, of replica: Int, at time: Instant) {
-        guard case .output(let text) = probe.source, text.isEmpty || line.contains(text), !run.hasEnded,
+        guard case .output(let text) = probe.source, !run.hasEnded,
             let position = targets.firstIndex(where: { $0.index == replica })
         else { return }
+
+        targets[position].isReached = true
+        guard text.isEmpty || line.contains(text) else { return }
 
         targets[position].latestLine = (line, targets[position].replica.process?.incarnation)
         if probe.test(Replica.Reading(text: line)).failure == nil {
