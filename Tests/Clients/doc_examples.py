@@ -70,6 +70,7 @@ TABLE_BLOCKS = {
     "`discovery`": 'load "NAME" { callers = 1  service = "web"  discovery = "EXAMPLE" }',
 }
 TABLE_SCENARIO = """
+duration = "1m"
 instances "web" {}
 receiver "pager" {}
 prometheus { rules = ["alerts.yml"]  exporter = true }
