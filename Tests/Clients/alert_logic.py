@@ -171,7 +171,9 @@ def check_slow_rules_in_real_prometheus():
 
 def check_warning_of_a_range_beyond_the_warm_up():
     with copy_of_examples() as folder:
-        write_rules(folder, [{"alert": "Slow", "expr": 'avg_over_time(up{job="consul"}[6h]) < 0.9'}])
+        write_rules(
+            folder, [{"alert": "Slow", "expr": 'avg_over_time(up{job="consul"}[6h]) < 0.9'}]
+        )
         flags = ["-only=dead-server", "-seed=1", "-warm-up=1m"]
         command = [BINARY, "alerts", "test", folder / "pipeline/monitor.hcl", *flags]
         text = subprocess.run(command, text=True, capture_output=True).stdout
