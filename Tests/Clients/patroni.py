@@ -113,12 +113,13 @@ def fail_over(cluster, folder):
             f"Patroni: the second node leads {time.monotonic() - begin:.0f} s after the end of the first"
         )
 
-        found = wait_for(
-            "Consul lists the new primary",
-            30,
-            lambda: get(f"http://{consul}/v1/health/service/orders?passing&tag=primary"),
+        # The TTL check of the first node can outlast its session.
+        primaries = f"http://{consul}/v1/health/service/orders?passing&tag=primary"
+        wait_for(
+            "Consul lists only the new primary",
+            60,
+            lambda: [entry["Service"]["Port"] for entry in get(primaries)] == [nodes[1].port],
         )
-        assert [entry["Service"]["Port"] for entry in found] == [nodes[1].port], found
     except BaseException:
         for node in nodes:
             print(f"== {node.name}\n" + pathlib.Path(node.log.name).read_text()[-3000:])

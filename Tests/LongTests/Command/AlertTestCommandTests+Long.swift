@@ -5,6 +5,7 @@ import Foundation
 import Testing
 
 @testable import CommandTests
+@testable import FakeConsul
 @testable import FakeConsulHarness
 
 extension AlertTestCommandTests {
