@@ -374,8 +374,8 @@ extension History {
         case .after(let step, _), .during(let step, _):
             guard let finish = scenario.steps[step].finish(ifStartedAt: steps[step].starts.first) else {
                 let event = steps[step].starts.isEmpty ? "started" : "finished"
-                let cure = scenario.duration == nil ? "" : "; increase duration, or remove it"
-                return "never evaluated, because its step had not \(event) at the end" + cure
+                let cure = "if that comes later, increase duration"
+                return "never evaluated, because its step had not \(event) at the end; " + cure
             }
             let problem = "its step has not finished"
             return ending.undecided(problem, until: max(finish, end) + max(timeLimit, Scenario.timeAfterSteps))
