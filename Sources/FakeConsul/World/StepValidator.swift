@@ -102,6 +102,13 @@ package final class StepValidator {
         _ = try resolver.agents(selector)
     }
 
+    /// Validates a selector for the machines of agents and processes.
+    package func check(machines selector: AgentSelector) throws(FakeConsulError) {
+        var resolver = makeResolver()
+        resolver.applications = .machine
+        _ = try resolver.agents(selector)
+    }
+
     private func makeResolver() -> SelectorResolver {
         var directory = cluster.directory
         directory.assumeLeaders()

@@ -71,7 +71,7 @@ struct ActiveFault: Sendable {
     private var affected: Set<Int> = []
     /// The links that are cut, slow or lose messages.
     var links: LinkSet?
-    /// The affected agents and instances whose machines have lost power or are frozen.
+    /// The affected agents and instances that were selected together with their machines.
     var wholeMachines: Set<Int> = []
     var expiry: EventID?
     /// The timer for the next fault that a schedule or a trigger starts.
@@ -103,8 +103,16 @@ struct ActiveFault: Sendable {
         set { progress = .upgrade(waitsFor: newValue.waitsFor, advisories: newValue.advisories) }
     }
 
+    /// The affected agents and instances whose machines have lost power or are frozen.
+    var stoppedMachines: Set<Int> {
+        switch fault {
+        case .crash, .pause: wholeMachines
+        default: []
+        }
+    }
+
     /// The affected agents and instances whose machines have lost power.
-    var withoutPower: Set<Int> { fault.endsProcesses ? wholeMachines : [] }
+    var withoutPower: Set<Int> { fault.endsProcesses ? stoppedMachines : [] }
     var fault: Fault { injection.fault }
     var until: Instant? { injection.lifetime.map { since + $0 } }
 

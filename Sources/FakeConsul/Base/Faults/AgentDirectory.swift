@@ -262,7 +262,7 @@ struct SelectorResolver {
         case .unsupported:
             throw FakeConsulError(
                 "\(name): only crash, leave, restart, pause, resume and network faults apply to a process; "
-                    + "its agent is agent:\(name)"
+                    + "its agent is agent:\(name), and its machine is machine:\(name)"
             )
         }
     }

@@ -183,12 +183,12 @@ public indirect enum Fault: Hashable, Sendable {
         resolver.includesInstances = appliesToInstances
         resolver.applications = applicationTarget
         return switch self {
-        case .crash(let agents), .pause(let agents):
+        case .crash(let agents), .pause(let agents), .leave(let agents), .skewClock(let agents, _, _),
+            .fillDisk(let agents):
             FaultTarget(agents: try resolver.agents(agents), wholeMachines: try resolver.agents(agents.wholeMachines))
         case .restart(let agents, _, _, _, _, _):
             try restartTarget(agents, &resolver)
-        case .resume(let agents), .leave(let agents), .skewClock(let agents, _, _), .gray(let agents, _),
-            .dns(let agents, _), .upgrade(let agents, _, _, _), .fillDisk(let agents):
+        case .resume(let agents), .gray(let agents, _), .dns(let agents, _), .upgrade(let agents, _, _, _):
             FaultTarget(agents: try resolver.agents(agents))
         case .lag(let agents, _), .slowDisk(let agents, _):
             FaultTarget(agents: try servers(agents, &resolver))

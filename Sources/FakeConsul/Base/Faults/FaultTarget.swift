@@ -4,7 +4,7 @@
 struct FaultTarget: Sendable {
     var agents: [Int] = []
     var links: LinkSet?
-    /// The agents and instances whose machines lose power or are frozen.
+    /// The agents and instances that the fault selects together with their machines.
     var wholeMachines: [Int] = []
 }
 
@@ -87,7 +87,8 @@ extension Fault {
             try resolver.requireAgent(in: selector, for: "replay", mustBeServer: true)
         }
 
-        return FaultTarget(agents: try resolver.agents(selector))
+        let agents = try resolver.agents(selector)
+        return FaultTarget(agents: agents, wholeMachines: try resolver.agents(selector.wholeMachines))
     }
 
     func instances(_ selector: AgentSelector, _ resolver: inout SelectorResolver) throws(FakeConsulError) -> [Int] {

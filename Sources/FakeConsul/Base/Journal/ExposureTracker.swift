@@ -85,7 +85,7 @@ final class ExposureTracker {
             id: fault.id,
             since: fault.since,
             symptoms: fault.fault.symptoms(onlyOnServers: isOnlyOnServers),
-            receivers: isLocal && fault.wholeMachines.isEmpty ? Set(fault.agents) : nil,
+            receivers: isLocal && fault.stoppedMachines.isEmpty ? Set(fault.agents) : nil,
             reachesInstances: !isOnlyOnServers
         )
         if fault.fault.isInstantaneous {

@@ -73,7 +73,8 @@ package final class EmbeddedTestbed: Testbed {
         startTime: Instant? = nil
     ) -> EmbeddedTestbed {
         var configuration = configuration
-        configuration.vacateLocalhost()
+        // Programs skip loopback addresses when they look for their own.
+        configuration.vacateLocalhost(for: .firstPrivateMachine)
 
         let testbed = EmbeddedTestbed(configuration, seed: seed, startTime: startTime)
         testbed.journal.assumeNoSockets()
@@ -158,6 +159,11 @@ package final class EmbeddedTestbed: Testbed {
         } else if !probes.perform(effect) {
             socketNetwork.perform(effect)
         }
+    }
+
+    /// Lets a closure start the scripts of health checks; nil to leave those checks out.
+    package func startCheckScripts(with start: CheckScript.Starter?) {
+        probes.startScript = start
     }
 
     /// Sends a request from an agent's machine, whether that agent runs or not.

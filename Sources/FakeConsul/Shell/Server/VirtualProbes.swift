@@ -1,5 +1,17 @@
 // SPDX-License-Identifier: MIT
 
+/// One run of a health check's script.
+package struct CheckScript {
+    /// Starts a script, and returns a closure that kills it. The script must also be killed at its timeout.
+    package typealias Starter =
+        (CheckScript, _ onExit: @escaping (_ status: Int32, _ output: String) -> Void) -> () -> Void
+
+    package let arguments: [String]
+    /// The agent on whose machine it runs.
+    package let agent: Int
+    package let timeout: Duration
+}
+
 /// Runs the agents' HTTP and TCP checks and HTTP watch handlers on the `ClientNetwork`, and sends their metrics.
 final class VirtualProbes {
     fileprivate let network: ClientNetwork
@@ -8,12 +20,16 @@ final class VirtualProbes {
     /// The advice for a check whose target is not in the simulation.
     var advice: String
     private var running: [ProbeID: any ExternalTask] = [:]
+    /// For each script check that is running, the closure that kills its script.
+    private var killScripts: [ProbeID: () -> Void] = [:]
     /// The targets that have refused a check.
     private var refusedTargets: Set<VirtualAddress> = []
     /// The first check that could not run, with its agent.
     private var skipped: String?
     /// True to run gRPC and HTTP/2 checks. Only real programs can have a server for them.
     var runsHTTP2Checks = false
+    /// Nil if nothing can start a process in virtual time.
+    var startScript: CheckScript.Starter?
     /// The completions of the probes that belong to no check. Their IDs count down, to differ from the core's.
     private var fetches: [ProbeID: (ProbeResult) -> Void] = [:]
     private var lastFetch = UInt64.max
@@ -24,7 +40,8 @@ final class VirtualProbes {
     private var isClosed = false
     private lazy var tlsContexts = ProbeTLSContexts()
 
-    private static let limits = "only HTTP and TCP checks without TLS are simulated: run your program with -real-time"
+    private static let limits =
+        "checks with UDP or TLS are not simulated, and a script only runs beside programs: pass -real-time"
     private static let handlerLimits =
         "it is a script or uses HTTPS: use a plain HTTP handler, or a scenario with a receiver for that host"
 
@@ -58,6 +75,13 @@ final class VirtualProbes {
 
     private func start(_ request: ProbeRequest, as id: ProbeID, by agent: Int?) {
         guard let agent else { return }
+        if case .script(let arguments) = request.kind, startScript != nil {
+            return start(
+                CheckScript(arguments: arguments, agent: agent, timeout: request.effectiveTimeout),
+                request,
+                id
+            )
+        }
 
         let context = Context<ProbeResult>(by: agent, timeout: request.effectiveTimeout, in: self) { probes, event in
             switch event {
@@ -83,7 +107,22 @@ final class VirtualProbes {
         task?.start()
     }
 
+    private func start(_ script: CheckScript, _ request: ProbeRequest, _ id: ProbeID) {
+        let deadline = driver.world.cluster.now + script.timeout
+        killScripts[id] = startScript?(script) { [weak self] status, text in
+            guard let self, killScripts.removeValue(forKey: id) != nil else { return }
+
+            var output = OutputBuffer(capacity: request.outputMaxSize)
+            output.append(text.utf8)
+            let result =
+                driver.world.cluster.now < deadline
+                ? ProbeResult(ofScriptWithStatus: status, output) : ProbeResult(ofScriptAfter: script.timeout, output)
+            report(result, of: id)
+        }
+    }
+
     private func cancel(_ id: ProbeID) {
+        killScripts.removeValue(forKey: id)?()
         let task = running.removeValue(forKey: id)
         task?.cancel()
     }
@@ -103,6 +142,7 @@ final class VirtualProbes {
     func close() {
         metrics.close()
         isClosed = true
+        killScripts = [:]
         for gap in gaps + watchGaps {
             evidence?.recordLimitation(gap)
         }

@@ -56,6 +56,11 @@ extension ClientNetwork {
     /// The DNS port of all agents; nil if they have none.
     package var dnsPort: Int? { dns?.port }
 
+    /// Returns true if a datagram to an address reaches the DNS server of an agent, and not that of a program.
+    package func isAgentDNS(_ address: VirtualAddress, for owner: VirtualSocket.Owner) -> Bool {
+        if case .dns = resolve(.address(address), from: owner, isUDP: true).kind { true } else { false }
+    }
+
     /// Returns the host whose address a DNS query asks for, unless it belongs to the simulation.
     package func outsideHost(in query: [UInt8]) -> String? {
         guard let question = (try? DNSDecoder.decode(query))?.questions.first, question.type == .a else { return nil }
@@ -101,9 +106,9 @@ extension ClientNetwork {
 
 extension AgentConfiguration {
     /// Moves the first agent away from 127.0.0.1, which stands for each process's own machine.
-    mutating func vacateLocalhost() {
+    mutating func vacateLocalhost(for address: IPAddress = IPAddress(v4: 0x7f00_ff01)) {
         if addresses.advertiseLAN == .loopbackV4 {
-            addresses.move(to: IPAddress(v4: 0x7f00_ff01))
+            addresses.move(to: address)
         }
     }
 }

@@ -22,7 +22,7 @@ extension Cluster {
 
         let number = applications.add(name, at: agent, restart: restart)
         links[MachineID(number)] = .dead
-        for fault in faults.active where fault.wholeMachines.contains(agent) {
+        for fault in faults.active where fault.stoppedMachines.contains(agent) {
             faults[fault.id]?.setAgents(fault.agents + [number])
         }
         applyFaults(toApplication: number)

@@ -7,6 +7,23 @@ extension Testbed {
         driver.world.timeline?.noteOutput(line, from: source)
     }
 
+    /// Calls a closure when a fault that selects an agent's whole machine starts or ends. An instantaneous fault only
+    /// starts. The closure must not change the simulation.
+    package func observeMachineFaults(_ observe: @escaping (Fault, _ agent: Int, _ isOver: Bool) -> Void) {
+        cluster.addObserver { cluster, observation in
+            guard case .fault(let fault, let isOver) = observation else { return }
+
+            for agent in fault.wholeMachines.sorted() where cluster.agents.indices.contains(agent) {
+                observe(fault.fault, agent, isOver)
+            }
+        }
+    }
+
+    /// Returns true unless an agent's machine has lost power or is frozen.
+    package func isMachineRunning(of agent: Int) -> Bool {
+        !cluster.faults.active.contains { $0.stoppedMachines.contains(agent) }
+    }
+
     /// Throws Consul's error if a configuration file could not have this service.
     package static func check(service: JSONValue) throws(FakeConsulError) {
         _ = try definitions(of: service)

@@ -181,6 +181,13 @@ package class Testbed {
         return (try? resolver.agents(selector)) ?? []
     }
 
+    /// Returns the agents on the machines of the agents and processes that a selector names.
+    package func machines(for selector: AgentSelector) throws(FakeConsulError) -> [Int] {
+        var resolver = cluster.makeResolver(random: SeededRandom(seed: seed))
+        resolver.applications = .machine
+        return try resolver.agents(selector)
+    }
+
     /// Returns the names of the agents, instances and processes that a fault would affect now, with leaders last.
     package func targets(of fault: Fault) throws(FakeConsulError) -> [String] {
         var resolver = cluster.makeResolver(random: cluster.random.faults)

@@ -154,7 +154,7 @@ final class CommandTask: ExternalTask, ReadinessHandler {
     }
 }
 
-/// Runs a command: exit status 0 is passing, 1 is a warning, anything else is critical (Consul's `CheckMonitor`).
+/// Runs the command of a script check (Consul's `CheckMonitor`).
 final class ScriptProbe: ExternalTask, ReadinessHandler {
     let run: TaskRun<ProbeResult>
     private let arguments: [String]
@@ -207,22 +207,32 @@ final class ScriptProbe: ExternalTask, ReadinessHandler {
         run.loop.close(child.output)
         child.collect(on: run.loop) { [self] status in
             self.child = nil
-            switch status {
-            case 0: run.finish(.passing, output)
-            case 1: run.finish(.warning, output)
-            default: run.finish(.critical, output)
-            }
+            run.finish(ProbeResult(ofScriptWithStatus: status, captured))
         }
     }
 
     private func timedOut() {
         child?.kill()
-        let message = "Timed out (\(GoDuration.format(run.timeout))) running check"
-        let text = output.isEmpty ? message : "\(message)\n\n\(output)"
-        run.finish(ProbeResult(status: .critical, output: text, interruption: .scriptTimedOut))
+        run.finish(ProbeResult(ofScriptAfter: run.timeout, captured))
+    }
+}
+
+extension ProbeResult {
+    /// The exit status 0 is passing, 1 is a warning, and anything else is critical.
+    init(ofScriptWithStatus status: Int32, _ output: OutputBuffer) {
+        switch status {
+        case 0: self.init(status: .passing, output: output.summary)
+        case 1: self.init(status: .warning, output: output.summary)
+        default: self.init(status: .critical, output: output.summary)
+        }
     }
 
-    private var output: String { captured.summary }
+    /// The result of a script that was killed at its timeout.
+    init(ofScriptAfter timeout: Duration, _ output: OutputBuffer) {
+        let message = "Timed out (\(GoDuration.format(timeout))) running check"
+        let text = output.summary.isEmpty ? message : "\(message)\n\n\(output.summary)"
+        self.init(status: .critical, output: text, interruption: .scriptTimedOut)
+    }
 }
 
 /// Keeps the last `capacity` bytes of what is written to it, and counts all bytes (armon/circbuf).
