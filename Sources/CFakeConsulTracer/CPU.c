@@ -11,6 +11,15 @@
 
 const unsigned tracer_architecture = AUDIT_ARCH_X86_64;
 
+long tracer_syscall(long number, long a, long b, long c, long d, long e, long f) {
+    register long r10 __asm__("r10") = d, r8 __asm__("r8") = e, r9 __asm__("r9") = f;
+    __asm__ volatile("syscall"
+                     : "+a"(number)
+                     : "D"(a), "S"(b), "d"(c), "r"(r10), "r"(r8), "r"(r9)
+                     : "rcx", "r11", "memory");
+    return number;
+}
+
 // MARK: The vDSO
 
 #define TEXT(value) #value
@@ -32,7 +41,9 @@ __asm__(
     "    cmp 8(%r8), %rax\n"
     "    ret\n"
 
-    // Splits %rax into seconds, and nanoseconds in %rdx.
+    // Splits %rax into seconds, and nanoseconds in %rdx. The first entry converts it to the wall clock.
+    ".Lsplit_wall:\n"
+    "    sub 24(%r8), %rax\n"
     ".Lsplit:\n"
     "    xor %edx, %edx\n"
     "    mov $1000000000, %ecx\n"
@@ -50,9 +61,10 @@ __asm__(
     "    jg .Lfall_back\n"
     "    mov $0b100001, %ecx\n"  // CLOCK_REALTIME and CLOCK_REALTIME_COARSE
     "    bt %edi, %ecx\n"
-    "    jc 1f\n"
-    "    sub 16(%r8), %rax\n"
-    "1:  call .Lsplit\n"
+    "    mov 16(%r8), %rcx\n"
+    "    cmovc 24(%r8), %rcx\n"
+    "    sub %rcx, %rax\n"
+    "    call .Lsplit\n"
     "    mov %rax, (%rsi)\n"
     "    mov %rdx, 8(%rsi)\n"
     "    xor %eax, %eax\n"
@@ -66,7 +78,7 @@ __asm__(
     "    jz .Lfall_back\n"
     "    call .Lread\n"
     "    jg .Lfall_back\n"
-    "    call .Lsplit\n"
+    "    call .Lsplit_wall\n"
     "    mov %rax, (%rdi)\n"
     "    mov %edx, %eax\n"
     "    xor %edx, %edx\n"
@@ -80,7 +92,7 @@ __asm__(
     "    mov $" NUMBER(SYS_time) ", %r9d\n"
     "    call .Lread\n"
     "    jg .Lfall_back\n"
-    "    call .Lsplit\n"
+    "    call .Lsplit_wall\n"
     "    test %rdi, %rdi\n"
     "    jz 1f\n"
     "    mov %rax, (%rdi)\n"

@@ -9,20 +9,12 @@
 #include <pthread.h>
 #include <sched.h>
 #include <signal.h>
-#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
-#include <sys/mount.h>
 #include <sys/personality.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
-
-long tracer_syscall(long number, long a, long b, long c, long d, long e, long f) {
-    long result = syscall(number, a, b, c, d, e, f);
-    return result == -1 ? -errno : result;
-}
 
 long tracer_copy_memory(long number, int process, void *buffer, long address, long count) {
     struct iovec local = {buffer, count}, remote = {(void *)address, count};
@@ -39,97 +31,117 @@ static sigset_t block_signals(void) {
     return old;
 }
 
-// MARK: PID namespaces
+// MARK: Namespaces
 
 // Older headers lack these.
 enum { PIDFD_OPEN = 434, CLOSE_RANGE = 436 };
 
 struct tracer_namespace {
-    /// The flags for clone and setns.
+    /// The flags for setns, which include those of its parent.
     int kinds;
-    /// A descriptor for its first process.
-    int init;
-    /// A pair of sockets. The first process reports its start there, and exits when our end is closed.
+    /// Its first process, and a descriptor for that.
+    int process, descriptor;
+    /// A pair of sockets. The first process reads its calls there, and exits when our end is closed.
     int link[2];
-    char user_map[32], group_map[32], last_id[16];
     _Alignas(16) char stack[STACK_SIZE];
 };
 
-static bool write_file(const char *path, const char *text) {
-    int file = open(path, O_WRONLY);
-    return file >= 0 && write(file, text, strlen(text)) > 0 && close(file) == 0;
-}
+struct child {
+    const tracer_namespace *space;
+    int (*run)(void *);
+    void *argument;
+    char *stack_end;
+    int flags;
+    /// The process ID, or a negative error number.
+    volatile int result;
+};
 
-// Gives the calling process a /proc with the IDs of its namespace. No process outside sees that mount.
-static bool mount_proc(void) {
-    return unshare(CLONE_NEWNS) == 0 && mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) == 0
-        && mount("proc", "/proc", "proc", MS_NOSUID | MS_NODEV | MS_NOEXEC, NULL) == 0;
-}
-
-static bool map_user(const tracer_namespace *space) {
-    return write_file("/proc/self/uid_map", space->user_map) && write_file("/proc/self/setgroups", "deny")
-        && write_file("/proc/self/gid_map", space->group_map);
-}
-
-// Shares its parent's memory, including errno, so it only makes plain system calls after its report.
-static int run_init(void *argument) {
-    tracer_namespace *space = argument;
-    // The kernel then reaps the orphans.
-    signal(SIGCHLD, SIG_IGN);
-    close(space->link[0]);
-    dup2(space->link[1], STDIN_FILENO);
-
-    bool isReady = syscall(CLOSE_RANGE, 1, ~0u, 0) == 0 && (!(space->kinds & CLONE_NEWUSER) || map_user(space))
-        && mount_proc() && write_file("/proc/sys/kernel/ns_last_pid", space->last_id);
-    int error = isReady ? 0 : errno;
-    syscall(SYS_write, STDIN_FILENO, &error, sizeof error);
-    syscall(SYS_read, STDIN_FILENO, &error, sizeof error);
+// Starts the child in the namespace, as its own sibling. A process with several threads can't enter a user namespace.
+static int run_helper(void *argument) {
+    struct child *child = argument;
+    int id = -1;
+    if (setns(child->space->descriptor, child->space->kinds) == 0) {
+        id = clone(child->run, child->stack_end, child->flags | CLONE_PARENT, child->argument);
+    }
+    child->result = id < 0 ? -errno : id;
     return 0;
 }
 
-// In a chroot, the tracer would see other paths for a program's files than the program itself.
-static bool has_same_root(int process) {
-    char path[32], root[2];
-    snprintf(path, sizeof path, "/proc/%d/root", process);
-    return readlink(path, root, sizeof root) == 1;
+// Starts a child that shares our memory. Returns its process ID, or a negative error number.
+static int start_child(const tracer_namespace *space, int flags, int (*run)(void *), void *argument, char *stack_end) {
+    flags |= CLONE_VM | SIGCHLD;
+    if (!space) {
+        int id = clone(run, stack_end, flags, argument);
+        return id < 0 ? -errno : id;
+    }
+
+    _Alignas(16) char stack[STACK_SIZE];
+    struct child child = {space, run, argument, stack_end, flags, -ESRCH};
+    int helper = clone(run_helper, stack + STACK_SIZE, CLONE_VM | CLONE_VFORK | SIGCHLD, &child);
+    if (helper < 0) {
+        return -errno;
+    }
+    waitpid(helper, NULL, 0);
+    return child.result;
 }
 
-int tracer_open_namespace(int first_id, tracer_namespace **result) {
-    tracer_namespace *space = calloc(1, sizeof *space);
-    if (!space || socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, space->link) != 0) {
+// It runs beside the thread whose errno it shares, so it must not call the C library.
+static int run_init(void *argument) {
+    tracer_namespace *space = argument;
+    // The kernel then reaps the orphans.
+    long ignore[4] = {(long)SIG_IGN};
+    tracer_syscall(SYS_rt_sigaction, SIGCHLD, (long)ignore, 0, 8, 0, 0);
+    tracer_syscall(SYS_dup2, space->link[1], STDIN_FILENO, 0, 0, 0, 0);
+
+    long call[6], result = tracer_syscall(CLOSE_RANGE, 1, ~0u, 0, 0, 0, 0);
+    while (tracer_syscall(SYS_write, STDIN_FILENO, (long)&result, sizeof result, 0, 0, 0) == sizeof result
+           && tracer_syscall(SYS_read, STDIN_FILENO, (long)call, sizeof call, 0, 0, 0) == sizeof call) {
+        result = tracer_syscall(call[0], call[1], call[2], call[3], call[4], call[5], 0);
+    }
+    return 0;
+}
+
+static long await_result(const tracer_namespace *space) {
+    long result, count;
+    while ((count = read(space->link[0], &result, sizeof result)) < 0 && errno == EINTR) {}
+    return count == sizeof result ? result : -ESRCH;
+}
+
+int tracer_open_namespace(const tracer_namespace *parent, int kinds, tracer_namespace **result) {
+    tracer_namespace *space = malloc(sizeof *space);
+    if (!space || socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, space->link) != 0) {
         free(space);
         return errno;
     }
 
-    // In a user namespace, the programs of root could not change their user.
-    space->kinds = CLONE_NEWPID | (geteuid() == 0 ? 0 : CLONE_NEWUSER);
-    snprintf(space->user_map, sizeof space->user_map, "%u %u 1", geteuid(), geteuid());
-    snprintf(space->group_map, sizeof space->group_map, "%u %u 1", getegid(), getegid());
-    snprintf(space->last_id, sizeof space->last_id, "%d", first_id - 1);
-
     sigset_t old = block_signals();
-    int init = clone(run_init, space->stack + STACK_SIZE, space->kinds | CLONE_VM | SIGCHLD, space);
-    int error = init < 0 ? errno : ESRCH;
+    space->kinds = kinds | (parent ? parent->kinds : 0);
+    space->descriptor = -1;
+    space->process = start_child(parent, kinds, run_init, space, space->stack + STACK_SIZE);
     close(space->link[1]);
-    syscall(SYS_read, space->link[0], &error, sizeof error);
 
-    if (!error && !has_same_root(init)) {
-        error = ENOTSUP;
-    } else if (!error && (space->init = syscall(PIDFD_OPEN, init, 0)) < 0) {
+    int error = space->process < 0 ? -space->process : -await_result(space);
+    if (!error && (space->descriptor = syscall(PIDFD_OPEN, space->process, 0)) < 0) {
         error = errno;
     }
     if (error) {
         tracer_kill_namespace(space);
-        if (init > 0) {
-            waitpid(init, NULL, 0);
+        if (space->process > 0) {
+            waitpid(space->process, NULL, 0);
         }
-        close(space->link[0]);
-        free(space);
+        tracer_free_namespace(space);
     }
 
     pthread_sigmask(SIG_SETMASK, &old, NULL);
     *result = error ? NULL : space;
     return error;
+}
+
+int tracer_namespace_process(const tracer_namespace *space) { return space->process; }
+int tracer_namespace_descriptor(const tracer_namespace *space) { return space->descriptor; }
+
+long tracer_call_in_namespace(const tracer_namespace *space, const long call[6]) {
+    return send(space->link[0], call, 6 * sizeof *call, MSG_NOSIGNAL) < 0 ? -ESRCH : await_result(space);
 }
 
 void tracer_kill_namespace(tracer_namespace *space) {
@@ -138,14 +150,15 @@ void tracer_kill_namespace(tracer_namespace *space) {
 
 void tracer_free_namespace(tracer_namespace *space) {
     close(space->link[0]);
-    close(space->init);
+    close(space->descriptor);
     free(space);
 }
 
 // MARK: Programs
 
 struct launch {
-    const tracer_namespace *space;
+    /// The working folder in a namespace; null without one.
+    const char *folder;
     const char *path;
     char *const *arguments;
     char *const *environment;
@@ -153,8 +166,7 @@ struct launch {
     struct sock_fprog filter;
     /// A pipe on which the child waits until it is traced.
     int gate[2];
-    char *stack_end;
-    volatile int child, error;
+    volatile int error;
 };
 
 // Shares its parent's memory until exec, as in posix_spawn.
@@ -166,11 +178,9 @@ static int run_child(void *argument) {
         return 127;
     }
 
-    if (launch->space && !mount_proc()) {
-        launch->error = errno;
-        return 127;
-    }
-    if (launch->space) {
+    if (launch->folder) {
+        // If the machine lacks the folder, the program starts in the root.
+        (void)!chdir(launch->folder);
         // Addresses end up in hash values, and in the seeds of random numbers.
         personality(ADDR_NO_RANDOMIZE);
     }
@@ -198,37 +208,14 @@ static int run_child(void *argument) {
     return 127;
 }
 
-// Starts the child in the namespace, as its own sibling. A process with several threads can't enter a user namespace.
-static int run_helper(void *argument) {
-    struct launch *launch = argument;
-    if (setns(launch->space->init, launch->space->kinds) == 0) {
-        launch->child = clone(run_child, launch->stack_end, CLONE_VM | CLONE_PARENT | SIGCHLD, launch);
-    }
-    return 0;
-}
-
-// Returns the child's process ID, or sets errno and returns -1.
-static int start_child(struct launch *launch) {
-    if (!launch->space) {
-        return clone(run_child, launch->stack_end, CLONE_VM | SIGCHLD, launch);
-    }
-
-    _Alignas(16) char stack[STACK_SIZE];
-    launch->child = -1;
-    int helper = clone(run_helper, stack + STACK_SIZE, CLONE_VM | CLONE_VFORK | SIGCHLD, launch);
-    if (helper > 0) {
-        waitpid(helper, NULL, 0);
-    }
-    return launch->child;
-}
-
-int tracer_spawn(const tracer_namespace *space, const char *path, char *const *arguments, char *const *environment,
-                 int output, int errors, const struct sock_filter *filter, unsigned short filter_length, int *status) {
+int tracer_spawn(const tracer_namespace *space, const char *folder, const char *path, char *const *arguments,
+                 char *const *environment, int output, int errors, const struct sock_filter *filter,
+                 unsigned short filter_length, int *status) {
     _Alignas(16) char stack[STACK_SIZE];
     struct launch launch = {
-        space, path, arguments, environment, output, errors, {filter_length, (struct sock_filter *)filter},
+        space ? folder : NULL, path, arguments, environment, output, errors,
+        {filter_length, (struct sock_filter *)filter},
     };
-    launch.stack_end = stack + STACK_SIZE;
     if (pipe2(launch.gate, O_CLOEXEC) != 0) {
         return -errno;
     }
@@ -236,8 +223,10 @@ int tracer_spawn(const tracer_namespace *space, const char *path, char *const *a
     sigset_t old = block_signals();
     long options = PTRACE_O_EXITKILL | PTRACE_O_TRACESECCOMP | PTRACE_O_TRACESYSGOOD | PTRACE_O_TRACEEXEC
         | PTRACE_O_TRACECLONE | PTRACE_O_TRACEFORK | PTRACE_O_TRACEVFORK | PTRACE_O_TRACEVFORKDONE;
-    int child = start_child(&launch);
-    if (child < 0 || ptrace(PTRACE_SEIZE, child, 0, options) != 0 || write(launch.gate[1], "", 1) != 1) {
+    int child = start_child(space, 0, run_child, &launch, stack + STACK_SIZE);
+    if (child < 0) {
+        launch.error = -child;
+    } else if (ptrace(PTRACE_SEIZE, child, 0, options) != 0 || write(launch.gate[1], "", 1) != 1) {
         launch.error = errno;
     }
     close(launch.gate[0]);

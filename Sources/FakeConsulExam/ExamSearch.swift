@@ -198,16 +198,23 @@ package final class ExamSearch: Sendable {
     ) throws -> (Result, RunRemarks) {
         var busyThread: String?
         while !isInterrupted() {
-            let folders = try (0..<request.replicas).map { _ in try TemporaryFolder(modeForRoot: 0o1777) }
-            defer { folders.forEach { $0.remove() } }
-
             var result: Result?
             var hasResumed = false
+            var folderError: (any Error)?
             var remarks = try driver(job, request.settings.schedule.seed) { [self] host, done in
                 let datacenters = host.testbed.agents(for: nil).prefix(exam.replicas).map {
                     host.testbed.agents[$0].datacenter
                 }
                 guard datacenters.count == exam.replicas, Set(datacenters).count == 1 else {
+                    done()
+                    return { _ in }
+                }
+
+                let folders: [ProgramFolder]
+                do {
+                    folders = try (0..<request.replicas).map { _ in try host.disks.makeFolder() }
+                } catch {
+                    folderError = error
                     done()
                     return { _ in }
                 }
@@ -222,6 +229,9 @@ package final class ExamSearch: Sendable {
                     host.terminateAll(done)
                 }
                 return replicas.stop
+            }
+            if let folderError {
+                throw folderError
             }
             guard !remarks.needsRepetition, !isInterrupted() else { continue }
 

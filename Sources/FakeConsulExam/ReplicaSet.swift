@@ -85,6 +85,8 @@ final class ReplicaSet {
     /// Runs the setup, and starts the replicas. Continues when each has sent a request, or has had the time to.
     func start(for observer: any ReplicaObserver, restart: RestartPolicy, then resume: @escaping () -> Void) {
         self.observer = observer
+        host.disks.isBuildingImage = !exam.setupCommand.isEmpty
+        host.runCheckScripts(with: [])
         testbed.journal.setCapacity(RunningScenario.journalCapacity)
         testbed.raiseIndexes(to: Self.firstIndex)
         testbed.moveInstances(awayFrom: Array(testbed.agents(for: nil).prefix(exam.replicas)))
@@ -105,6 +107,7 @@ final class ReplicaSet {
         guard !exam.setupCommand.isEmpty else { return resume() }
 
         all[0].run(exam.setupCommand, as: .setup, within: Self.setupTimeout) { [self] status, output in
+            host.disks.isBuildingImage = false
             status == 0 ? resume() : stop(because: "the setup command exited with status \(status): \(output)")
         }
     }

@@ -14,27 +14,8 @@ final class ChannelTable {
 
     /// It keeps closed channels, whose errors and addresses a program can still ask for.
     private var byInode: [ino_t: Channel] = [:]
-    /// The sockets to which the programs connect: one for streams, and one for messages.
-    private var listeners: [(descriptor: Int32, type: Int32, address: [UInt8])] = []
 
     private static let maxChannels = 500_000
-
-    init() throws(SystemError) {
-        for type in [SOCK_STREAM, SOCK_SEQPACKET].map({ Int32($0.rawValue) }) {
-            let descriptor = socket(AF_UNIX, type | O_NONBLOCK | O_CLOEXEC, 0)
-            guard descriptor >= 0,
-                let address = SocketAddress(unixName: "@fake-consul-\(UInt64.random(in: 0 ... .max))")
-            else { throw .last }
-
-            listeners.append((descriptor, type, address.bytes))
-            try Sockets.bind(descriptor, to: address)
-            guard listen(descriptor, SOMAXCONN) == 0 else { throw .last }
-        }
-    }
-
-    deinit {
-        listeners.map(\.descriptor).forEach(closeDescriptor)
-    }
 
     subscript(file: stat) -> Channel? { file.isSocket ? byInode[file.st_ino] : nil }
 
@@ -48,7 +29,7 @@ final class ChannelTable {
     func open(_ channel: Channel, in thread: Tracee, flags: Int32) throws -> Int {
         guard flags & ~(O_NONBLOCK | O_CLOEXEC) == 0 else { throw SystemError(EINVAL) }
 
-        let listener = listeners[channel.isStream ? 0 : 1]
+        let listener = thread.kernel.listeners[isStream: channel.isStream]
         let theirs = try thread.inject(SYS_socket, Int(AF_UNIX), Int(listener.type | flags))
         do {
             guard byInode.count < Self.maxChannels else { throw SystemError(ENFILE) }
@@ -103,9 +84,33 @@ final class ChannelTable {
     }
 }
 
-extension stat {
-    var isSocket: Bool { st_mode & S_IFMT == S_IFSOCK }
-    var isRegular: Bool { st_mode & S_IFMT == S_IFREG }
+/// The sockets at which a machine's programs connect their ends of channels: one for streams, and one for messages.
+final class ChannelListeners {
+    typealias Listener = (descriptor: Int32, type: Int32, address: [UInt8])
+
+    private var all: [Listener] = []
+
+    /// An abstract address only exists in one network namespace.
+    init(in namespace: Namespace?) throws(IOError) {
+        for type in [SOCK_STREAM, SOCK_SEQPACKET].map({ Int32($0.rawValue) }) {
+            let flags = type | O_NONBLOCK | O_CLOEXEC
+            let descriptor = try namespace?.openSocket(AF_UNIX, flags) ?? socket(AF_UNIX, flags, 0)
+            guard descriptor >= 0,
+                let address = SocketAddress(unixName: "@fake-consul-\(UInt64.random(in: 0 ... .max))")
+            else { throw IOError("socket: " + SystemError.last.message) }
+
+            all.append((descriptor, type, address.bytes))
+            guard (try? Sockets.bind(descriptor, to: address)) != nil, listen(descriptor, SOMAXCONN) == 0 else {
+                throw IOError("listen: " + SystemError.last.message)
+            }
+        }
+    }
+
+    deinit {
+        all.map(\.descriptor).forEach(closeDescriptor)
+    }
+
+    subscript(isStream isStream: Bool) -> Listener { all[isStream ? 0 : 1] }
 }
 
 extension Tracee {

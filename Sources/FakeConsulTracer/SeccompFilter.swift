@@ -19,7 +19,7 @@ enum SeccompFilter {
         SYS_setuid, SYS_setgid, SYS_geteuid, SYS_getegid, SYS_setpgid, SYS_getppid, SYS_getpgrp, SYS_setsid,
         SYS_setreuid, SYS_setregid, SYS_getgroups, SYS_setgroups, SYS_setresuid, SYS_getresuid, SYS_setresgid,
         SYS_getresgid, SYS_getpgid, SYS_setfsuid, SYS_setfsgid, SYS_getsid, SYS_capget, SYS_capset, SYS_rt_sigpending,
-        SYS_rt_sigsuspend, SYS_sigaltstack, SYS_personality, SYS_ustat, SYS_statfs, SYS_fstatfs, SYS_sysfs,
+        SYS_rt_sigsuspend, SYS_sigaltstack, SYS_personality, SYS_ustat, SYS_fcntl, SYS_flock, SYS_sysfs,
         SYS_getpriority, SYS_setpriority, SYS_sched_setparam, SYS_sched_getparam, SYS_sched_setscheduler,
         SYS_sched_getscheduler, SYS_sched_get_priority_max, SYS_sched_get_priority_min, SYS_sched_rr_get_interval,
         SYS_mlock, SYS_munlock, SYS_mlockall, SYS_munlockall, SYS_modify_ldt, SYS_arch_prctl, SYS_setrlimit, SYS_chroot,
@@ -85,12 +85,6 @@ enum SeccompFilter {
     }
 
     private static func action(for call: SystemCall) -> [sock_filter] {
-        if case .locksFile = call.handling {
-            let tests = SystemCall.lockCommands.flatMap {
-                [jump(BPF_JEQ, UInt32($0), 0, else: 1), finish(SECCOMP_RET_TRACE)]
-            }
-            return [load(\.args, plus: 8)] + tests + [finish(SECCOMP_RET_ALLOW)]
-        }
         guard case .wait(let wait) = call.handling else { return [finish(SECCOMP_RET_TRACE)] }
 
         let low = load(\.args, plus: 8 * wait.argument)

@@ -34,9 +34,7 @@ struct SystemCall: Sendable {
         /// The call stops its thread only if it has a timeout.
         case wait(TimedWait)
         /// The call may set the modification time of a file, and of its folder.
-        case changesFile(FileArgument)
-        /// The call stops its thread only if its second argument is one of the `lockCommands`.
-        case locksFile
+        case changesFile(FileArgument, Tracee.SpaceNeed)
         /// The call fails with ENOSYS, and the run notices that.
         case unsupported
         /// The call would change the real machine. It fails with EPERM, and the run notices that.
@@ -64,7 +62,15 @@ struct SystemCall: Sendable {
     }
 
     private init(_ name: String, _ number: Int32, changing file: FileArgument) {
-        self.init(name, number, .changesFile(file))
+        self.init(name, number, .changesFile(file, .never))
+    }
+
+    private init(_ name: String, _ number: Int32, creating file: FileArgument) {
+        self.init(name, number, .changesFile(file, .ifNew))
+    }
+
+    private init(_ name: String, _ number: Int32, writing file: FileArgument) {
+        self.init(name, number, .changesFile(file, .always))
     }
 
     /// Each entry has a test of the same name in `Tests/TracerProbe`. Older headers lack the numbers above 423, which
@@ -144,36 +150,40 @@ struct SystemCall: Sendable {
         Self("sendfile", SYS_sendfile) { try $0.send(.file) },
 
         // Files
-        Self("open", SYS_open) { try $0.openFile(in: AT_FDCWD, path: $0[0], flags: $0.int(1)) },
-        Self("openat", SYS_openat) { try $0.openFile(in: $0.int(0), path: $0[1], flags: $0.int(2)) },
-        Self("flock", SYS_flock) { $0.lockFile(isExclusive: $0.int(1) & LOCK_EX != 0) },
-        Self("fcntl", SYS_fcntl, .locksFile),
-        Self("pwrite64", SYS_pwrite64, changing: .init(descriptor: 0)),
-        Self("pwritev", SYS_pwritev, changing: .init(descriptor: 0)),
-        Self("pwritev2", SYS_pwritev2, changing: .init(descriptor: 0)),
+        Self("open", SYS_open) { try $0.openFile(.init(path: 0), flags: $0.int(1)) },
+        Self("openat", SYS_openat) { try $0.openFile(.init(descriptor: 0, path: 1), flags: $0.int(2)) },
+        Self("statfs", SYS_statfs) { try $0.describeFileSystem(of: .init(path: 0)) },
+        Self("fstatfs", SYS_fstatfs) { try $0.describeFileSystem(of: .init(descriptor: 0)) },
+        Self("pwrite64", SYS_pwrite64, writing: .init(descriptor: 0)),
+        Self("pwritev", SYS_pwritev, writing: .init(descriptor: 0)),
+        Self("pwritev2", SYS_pwritev2, writing: .init(descriptor: 0)),
         Self("ftruncate", SYS_ftruncate, changing: .init(descriptor: 0)),
-        Self("fallocate", SYS_fallocate, changing: .init(descriptor: 0)),
-        Self("copy_file_range", SYS_copy_file_range, changing: .init(descriptor: 2)),
-        Self("creat", SYS_creat, changing: .init(path: 0)),
+        Self("fallocate", SYS_fallocate, writing: .init(descriptor: 0)),
+        Self("copy_file_range", SYS_copy_file_range, writing: .init(descriptor: 2)),
+        Self("creat", SYS_creat, creating: .init(path: 0)),
         Self("truncate", SYS_truncate, changing: .init(path: 0)),
-        Self("mkdir", SYS_mkdir) { try $0.create(.init(path: 0)) },
-        Self("mknod", SYS_mknod, changing: .init(path: 0)),
+        Self("mkdir", SYS_mkdir, creating: .init(path: 0)),
+        Self("mknod", SYS_mknod, creating: .init(path: 0)),
         Self("rmdir", SYS_rmdir, changing: .init(path: 0)),
         Self("unlink", SYS_unlink, changing: .init(path: 0)),
         Self("utime", SYS_utime, changing: .init(path: 0)),
         Self("utimes", SYS_utimes, changing: .init(path: 0)),
-        Self("link", SYS_link) { try $0.create(.init(path: 1)) },
-        Self("symlink", SYS_symlink) { try $0.create(.init(path: 1)) },
-        Self("rename", SYS_rename, changing: .init(path: 1)),
-        Self("mkdirat", SYS_mkdirat) { try $0.create(.init(descriptor: 0, path: 1)) },
-        Self("mknodat", SYS_mknodat, changing: .init(descriptor: 0, path: 1)),
+        Self("link", SYS_link, creating: .init(path: 1)),
+        Self("symlink", SYS_symlink, creating: .init(path: 1)),
+        Self("rename", SYS_rename) { try $0.rename(.init(path: 0), to: .init(path: 1)) },
+        Self("mkdirat", SYS_mkdirat, creating: .init(descriptor: 0, path: 1)),
+        Self("mknodat", SYS_mknodat, creating: .init(descriptor: 0, path: 1)),
         Self("unlinkat", SYS_unlinkat, changing: .init(descriptor: 0, path: 1)),
         Self("futimesat", SYS_futimesat, changing: .init(descriptor: 0, path: 1)),
         Self("utimensat", SYS_utimensat, changing: .init(descriptor: 0, path: 1)),
-        Self("symlinkat", SYS_symlinkat) { try $0.create(.init(descriptor: 1, path: 2)) },
-        Self("linkat", SYS_linkat) { try $0.create(.init(descriptor: 2, path: 3)) },
-        Self("renameat", SYS_renameat, changing: .init(descriptor: 2, path: 3)),
-        Self("renameat2", SYS_renameat2, changing: .init(descriptor: 2, path: 3)),
+        Self("symlinkat", SYS_symlinkat, creating: .init(descriptor: 1, path: 2)),
+        Self("linkat", SYS_linkat, creating: .init(descriptor: 2, path: 3)),
+        Self("renameat", SYS_renameat) {
+            try $0.rename(.init(descriptor: 0, path: 1), to: .init(descriptor: 2, path: 3))
+        },
+        Self("renameat2", SYS_renameat2) {
+            try $0.rename(.init(descriptor: 0, path: 1), to: .init(descriptor: 2, path: 3))
+        },
 
         // The machine
         Self("uname", SYS_uname) { $0.getHostName() },
@@ -202,19 +212,11 @@ struct SystemCall: Sendable {
         Self("bpf", SYS_bpf, .privileged),
     ]
 
-    /// The last two are `F_OFD_SETLK` and `F_OFD_SETLKW`.
-    static let lockCommands = [F_SETLK, F_SETLKW, 37, 38]
-
-    /// The calls that test whether a file exists. They are harmless and frequent, so they only stop a monitor.
+    /// The calls that return the times of a file. They are frequent, so they only stop a monitor.
     static let lookups: [Self] = [
-        Self("stat", SYS_stat) { try $0.lookUp(.init(path: 0), into: .stat(in: 1)) },
-        Self("access", SYS_access) { try $0.lookUp(.init(path: 0)) },
-        Self("faccessat", SYS_faccessat) { try $0.lookUp(.init(descriptor: 0, path: 1)) },
-        Self("faccessat2", 439) { try $0.lookUp(.init(descriptor: 0, path: 1), flags: $0.int(3)) },
-        Self("newfstatat", SYS_newfstatat) {
-            try $0.lookUp(.init(descriptor: 0, path: 1), flags: $0.int(3), into: .stat(in: 2))
-        },
-        Self("statx", SYS_statx) { try $0.lookUp(.init(descriptor: 0, path: 1), flags: $0.int(2), into: .statx) },
+        Self("stat", SYS_stat) { $0.replaceRealTimes(in: .stat(in: 1)) },
+        Self("newfstatat", SYS_newfstatat) { $0.replaceRealTimes(in: .stat(in: 2)) },
+        Self("statx", SYS_statx) { $0.replaceRealTimes(in: .statx) },
     ]
 
     private static let byNumber = Dictionary(uniqueKeysWithValues: (all + lookups).map { ($0.number, $0) })
@@ -230,8 +232,7 @@ struct SystemCall: Sendable {
         switch call.handling {
         case .handler(let handler): return try handler(tracee)
         case .wait(let wait): return try wait.begin(in: tracee)
-        case .changesFile(let file): return try tracee.change(file)
-        case .locksFile: return tracee.lockFile(isExclusive: try tracee.read(Int16.self, at: tracee[2]) == F_WRLCK)
+        case .changesFile(let file, let need): return try tracee.change(file, needsSpace: need)
         case .unsupported: throw tracee.unsupported("the system call \(call.name)")
         case .privileged: throw tracee.deny("the system call \(call.name)", with: EPERM)
         }
@@ -252,6 +253,8 @@ struct PendingCall {
     var number: Int32?
     var arguments: KeyValuePairs<Int, Int> = [:]
     var deadline: Instant?
+    /// True if the deadline is a date, so that a jump of the wall clock moves it.
+    var followsWallClock = false
     /// The error at the deadline; 0 for none.
     var error: Int32 = 0
     var restart = Restart.withoutHandler

@@ -10,13 +10,14 @@ import Scenarios
 final class TracedProgram: ProgramHandle {
     unowned let tracer: Tracer
     let launch: ProgramLaunch
+    let machine: Machine
+    /// The boot of its machine in which it has started; nil until then.
+    private(set) var kernel: Kernel?
     /// Its `TMPDIR`.
     let folder: String?
     var random: SeededRandom
     /// The end of its start, until which it can't listen.
     let listensAt: Instant
-    /// Describes its latest attempt to create a file that a program on another machine had created.
-    var lastConflict: String?
 
     private(set) var hasStarted = false
     private(set) var isFrozen = false
@@ -46,6 +47,7 @@ final class TracedProgram: ProgramHandle {
         self.launch = launch
         self.random = random
         self.tracer = tracer
+        machine = tracer.machines.machine(for: launch)
         folder = launch["TMPDIR"]
         listensAt = tracer.testbed.now + launch.startsIn
         output = ProgramOutput(onLine: launch.onLine)
@@ -56,8 +58,9 @@ final class TracedProgram: ProgramHandle {
     var isFinished: Bool { hasReportedExit && processIDs.isEmpty }
 
     /// Returns the first process and its wait status; nil if it can't start.
-    func spawn(in inherited: [String]) -> (id: pid_t, status: Int32)? {
+    func spawn(on kernel: Kernel, in inherited: [String]) -> (id: pid_t, status: Int32)? {
         hasStarted = true
+        self.kernel = kernel
         let environment = addingJavaOptions(to: launch.environment(inheriting: inherited))
         let arguments = launch.command.map { strdup($0) }
         let variables = environment.map { strdup($0) }
@@ -81,7 +84,8 @@ final class TracedProgram: ProgramHandle {
             let filter = launch.isMonitor ? SeccompFilter.codeForMonitors : SeccompFilter.code
             let id = Self.spawnLock { _ in
                 tracer_spawn(
-                    tracer.namespace?.handle,
+                    kernel.namespace?.handle,
+                    Tracer.workingFolder,
                     path,
                     arguments + [nil],
                     variables + [nil],
@@ -158,9 +162,10 @@ final class TracedProgram: ProgramHandle {
 
     /// Returns true for a path in its `TMPDIR`.
     func owns(_ path: String) -> Bool {
-        folder.map { (path + "/").hasPrefix($0 + "/") } ?? false
+        folder.map(path.isInside) ?? false
     }
 
+    var hasProcesses: Bool { !processIDs.isEmpty }
     var hasChildren: Bool { mainID == nil && !processIDs.isEmpty }
 
     /// Returns true if a process has just started, and has left our session.
@@ -183,23 +188,7 @@ final class TracedProgram: ProgramHandle {
         }
 
         hasReportedExit = true
-        let tails = [output.finish(), errors.finish()]
-        if status != 0, !isKilled {
-            blameSharedFiles(for: tails.map { $0.suffix(2_000) }.joined(separator: "\n"))
-        }
-        launch.onExit(status, tails.joined())
-    }
-
-    /// Notices a failure whose last output points to a file that others use too.
-    private func blameSharedFiles(for output: String) {
-        if let lastConflict,
-            ["file exists", "eexist", "alreadyexists"].contains(where: { output.lowercased().contains($0) })
-        {
-            tracer.record(.sharedFiles, lastConflict)
-        }
-        if launch.isMonitor, launch.role == .program, let file = tracer.monitorFiles.missingFile(in: output) {
-            tracer.record(.sharedFiles, "a parallel run may have removed \(file): keep it in $TMPDIR")
-        }
+        launch.onExit(status, output.finish() + errors.finish())
     }
 
     /// Does something that may wake a thread: now, or at the end of the freeze.
@@ -251,15 +240,13 @@ final class TracedProgram: ProgramHandle {
 final class TracedProcess {
     let id: pid_t
     let program: TracedProgram
+    let kernel: Kernel
     var vdso = 0
     /// The address of the memory for the arguments of injected calls.
     var scratch = 0
     /// The timer of `alarm` and `setitimer`.
     let alarm: ProgramTimer
     var posixTimers: [Int32: ProgramTimer] = [:]
-    /// Describes the file that a command such as `mkdir` has found, because a program on another machine created it.
-    /// Nil for other commands, whose exit status can have any cause.
-    var conflict: String?
 
     private var cpuClock: clockid_t?
 
@@ -268,10 +255,11 @@ final class TracedProcess {
     /// Nil if the process is gone.
     var cpuTime: Duration? { cpuClock.map(IdleDetector.time).flatMap { $0 > .zero ? $0 : nil } }
 
-    init(_ id: pid_t, of program: TracedProgram) {
+    init(_ id: pid_t, of program: TracedProgram, on kernel: Kernel) {
         self.id = id
         self.program = program
-        alarm = ProgramTimer(of: program) { _ in
+        self.kernel = kernel
+        alarm = ProgramTimer(of: program, on: kernel.clock, CLOCK_MONOTONIC) { _ in
             kill(id, SIGALRM)
             program.tracer.recordSignal()
         }
@@ -282,7 +270,7 @@ final class TracedProcess {
     }
 
     convenience init(_ id: pid_t, forkedFrom parent: TracedProcess) {
-        self.init(id, of: parent.program)
+        self.init(id, of: parent.program, on: parent.kernel)
         vdso = parent.vdso
         scratch = parent.scratch
     }
@@ -295,11 +283,6 @@ final class TracedProcess {
     }
 
     func exited(with status: Int32) {
-        // Unlike `mkdir -p`, a command that takes a lock fails.
-        if let conflict, status != 0 {
-            program.tracer.record(.sharedFiles, conflict)
-        }
-
         alarm.disarm()
         removePOSIXTimers()
         program.remove(id, status: status)

@@ -6,24 +6,18 @@ import Scenarios
 
 /// Runs unchanged Linux programs in the virtual time and on the network of a testbed.
 package struct TracedRun: Sendable {
-    package enum ProcessIDs: Sendable {
-        /// They follow the seed, if the system permits that.
-        case seeded
-        /// The report has the reason, if there is one.
-        case real(reason: String?)
-    }
-
-    package var processIDs = ProcessIDs.seeded
-    /// Called with the reason before a run ends early, to be repeated with real process IDs.
-    package var onNeedForRealProcessIDs: @Sendable (String) -> Void = { _ in }
+    /// False to let the machines share the user's disk, as they do where the system forbids namespaces.
+    var usesNamespaces = true
+    /// The folder in which the programs run, unless it is our own working folder.
+    package var directory = "."
+    /// Writes the files that all programs need, and returns the variables that name them, as `NAME=value`.
+    package var installFiles: @Sendable (any MachineDisks) throws -> [String] = { _ in [] }
     /// The index of the CPU that the run uses, among those that the process may use.
     package var processor = 0
     /// The CPU time that the programs may use without sleeping.
     package var maxBusyTime = Duration.seconds(30)
     /// The certificate for the agents' HTTPS port.
     package var tls = TLSMaterial()
-    /// The same for all runs of an exam.
-    package var sharedFiles: SharedFiles?
     /// The file to which the tracer appends each stop of a thread, and each move of the clock.
     package var logPath: String?
     package var isCancelled: @Sendable () -> Bool = { false }
@@ -55,11 +49,12 @@ package struct TracedRun: Sendable {
             // A weak reference would slow down each retain of the tracer.
             var running: Tracer? = tracer
             defer { running = nil }
+            try tracer.open()
             begin(tracer) { running?.stop() }
             return tracer.run()
         } catch {
-            onSystemError(error)
-            return RunRemarks(gaps: ["the tracer cannot start: \(error.message)"])
+            (error as? SystemError).map(onSystemError)
+            return RunRemarks(gaps: ["the tracer cannot start: \((error as? SystemError)?.message ?? "\(error)")"])
         }
     }
     #else
@@ -109,6 +104,7 @@ extension TracedRun {
     package static func selfTest() throws(TracingError) {
         let isDenied = Locked(false)
         var run = TracedRun()
+        run.usesNamespaces = false
         run.onSystemError = { error in isDenied { $0 = denials.contains(error.code) } }
 
         let output = runScript(selfTestScript, with: run)
@@ -133,67 +129,5 @@ extension TracedRun {
             }
             return (lines + result.gaps + result.notes).joined(separator: "\n")
         }[0]
-    }
-}
-
-/// Notices the files through which copies of a program affect each other, although they have separate machines.
-package final class SharedFiles: Sendable {
-    private let start: Instant
-    /// The real paths that the copies may have written. Any other file was changed by an outside process.
-    private let written = Locked<Set<String>>([])
-    /// The first reader of each file that has changed since the start.
-    private let readers = Locked<[String: String]>([:])
-    /// The real paths of the files in which monitors have kept their state.
-    private let stateFiles = Locked<Set<String>>([])
-
-    static let maxFiles = 100_000
-
-    package init(since start: Instant = WallClock().now) {
-        self.start = start
-    }
-
-    /// Returns the path of a file without links in its folder. The file need not exist.
-    static func realPath(of path: String) -> String? {
-        guard let name = path.split(separator: "/").last, let folder = Files.realPath(of: Files.directory(of: path))
-        else { return nil }
-        return folder == "/" ? "/\(name)" : "\(folder)/\(name)"
-    }
-
-    /// Records that a copy is about to write or replace a file, which need not exist yet.
-    func recordWrite(to path: String) {
-        guard let path = Self.realPath(of: path) else { return }
-
-        written { written in
-            if written.count < Self.maxFiles {
-                written.insert(path)
-            }
-        }
-    }
-
-    func recordState(in path: String) {
-        stateFiles { $0.formUnion($0.count < Self.maxFiles ? [path] : []) }
-    }
-
-    func hasState(in path: String) -> Bool {
-        stateFiles { $0.contains(path) }
-    }
-
-    /// Records that a copy reads a file. Returns true if any copy has changed the file, and another one reads it too.
-    func record(_ path: String, readBy reader: String) -> Bool {
-        var status = stat()
-        guard stat(path, &status) == 0, status.st_mode & S_IFMT == S_IFREG else { return false }
-
-        let time = Platform.modificationTime(of: status)
-        let changedAt = Instant(nanoseconds: Int64(time.tv_nsec)) + .seconds(time.tv_sec)
-        guard changedAt > start, changedAt <= WallClock().now else { return false }
-        guard let realPath = Files.realPath(of: path), written({ $0.contains(realPath) }) else { return false }
-
-        return readers { readers in
-            if readers[path] == nil, readers.count < Self.maxFiles {
-                readers[path] = reader
-            }
-            guard let knownReader = readers[path] else { return false }
-            return knownReader != reader
-        }
     }
 }

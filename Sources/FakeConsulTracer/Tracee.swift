@@ -64,6 +64,10 @@ final class Tracee {
 
     var program: TracedProgram { process.program }
     var tracer: Tracer { process.program.tracer }
+    var kernel: Kernel { process.kernel }
+    var clock: SharedClock { process.kernel.clock }
+    /// The ID that the program sees.
+    var visibleID: pid_t { status.field("NSpid")?.split(separator: "\t").last.flatMap { pid_t($0) } ?? id }
     /// The name of its process, for messages.
     var name: String { ThreadStatus(process.id).field("Name") ?? "a program" }
     var callNumber: Int { tracer_number(&registers) }
@@ -262,7 +266,7 @@ final class Tracee {
 
     /// Returns the deadline for a timeout. A call that a signal without a handler has interrupted keeps its own.
     func deadline(after timeout: Duration) -> Instant {
-        restartDeadline ?? tracer.clock.deadline(at: tracer.clock.time + timeout)
+        restartDeadline ?? clock.deadline(at: clock.time + timeout)
     }
 
     var deadline: Instant? {
@@ -275,6 +279,14 @@ final class Tracee {
         guard case .inCall(var call) = state else { return }
 
         call.deadline = tracer.testbed.now
+        state = .inCall(call)
+    }
+
+    /// Keeps the date at which the pending call ends, after the wall clock has jumped ahead by this time.
+    func followWallClock(by jump: Duration) {
+        guard case .inCall(var call) = state, call.followsWallClock else { return }
+
+        call.deadline = call.deadline.map { SharedClock.roundedUp($0 - jump) }
         state = .inCall(call)
     }
 
@@ -361,7 +373,7 @@ final class Tracee {
                 Int(MAP_PRIVATE | MAP_ANONYMOUS),
                 -1
             )
-            _ = try installVDSO(clock: inject(SYS_shmat, tracer.clock.share(with: id)), replacing: first)
+            _ = try installVDSO(clock: inject(SYS_shmat, clock.share(with: id)), replacing: first)
             try finishCall(with: 0)
         } catch let error as SystemError where error.code != ESRCH {
             tracer.settings.onSystemError(error)

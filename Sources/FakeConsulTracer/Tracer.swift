@@ -26,20 +26,17 @@ final class Tracer: ProgramHost {
 
     let settings: TracedRun
     let simulation: EmbeddedTestbed
-    let clock: SharedClock
-    let channels: ChannelTable
+    let channels = ChannelTable()
+    /// The real time at which the run has started, in seconds since 1970.
+    let realStart = time(nil)
     /// The timers that are armed.
     var timers: [ProgramTimer] = []
     /// True if a thread may have been woken since all were last asleep.
     var mayBeBusy = false
-    /// The agent of each process so far, by the ID that the programs see.
-    private(set) var agentsByProcess: [pid_t: Int] = [:]
-    /// The files outside `TMPDIR` that programs have written, with the agents on the writers' machines.
-    var writersByFile: [String: Set<Int>] = [:]
-    var monitorFiles = MonitorFiles()
     private(set) lazy var network = ProgramNetwork(self)
-    /// Nil if the programs see their real process IDs.
-    private(set) var namespace: ProcessNamespace?
+    private(set) lazy var machines = MachineSet(for: self)
+    /// True once a program has written outside its `TMPDIR`, on a machine without a disk of its own.
+    private(set) var hasChangedUserDisk = false
 
     private var idleDetector: IdleDetector
     private var programs: [TracedProgram] = []
@@ -64,6 +61,8 @@ final class Tracer: ProgramHost {
     private var busyProgram: TracedProgram?
     private lazy var inherited = simulation.environmentForPrograms
 
+    /// The folder in which programs start.
+    static var workingFolder: String { Files.realPath(of: ".") ?? "/" }
     private static let maxThreads = 4_000
     private static let maxRemarks = 5
     /// The CPU time within one instant from which a run takes it into account.
@@ -76,9 +75,7 @@ final class Tracer: ProgramHost {
         self.settings = settings
         simulation = testbed
         idleDetector = try IdleDetector(processor: settings.processor)
-        clock = try SharedClock(now: testbed.now)
-        channels = try ChannelTable()
-        logFile = settings.logPath.map { open($0, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o600) }
+        logFile = settings.logPath.map { FakeConsulLibC.open($0, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o600) }
         guard logFile != -1 else { throw .last }
 
         // Each thread needs two descriptors.
@@ -93,6 +90,7 @@ final class Tracer: ProgramHost {
     }
 
     var testbed: Testbed { simulation }
+    var disks: any MachineDisks { machines }
     var hasGaps: Bool { !(result.gaps + network.gaps + testbed.healthCheckGaps + testbed.watchGaps).isEmpty }
 
     var encounters: [LimitEncounter] {
@@ -102,7 +100,7 @@ final class Tracer: ProgramHost {
                 "\($0) never listened, so starts_in had no effect: let its command sleep first"
             )
         }
-        return ownEncounters + network.encounters + withoutPort + monitorFiles.encounters
+        return ownEncounters + network.encounters + withoutPort
     }
 
     func log(_ event: @autoclosure () -> String) {
@@ -118,6 +116,16 @@ final class Tracer: ProgramHost {
         systemCall(SYS_prctl, setChildSubreaper, 1)
         // Otherwise, most stops of a traced thread would wake the main thread.
         _ = IdleDetector.blockChildSignal()
+    }
+
+    /// Prepares the machines, and the files with which programs trust the agents.
+    func open() throws {
+        try machines.open()
+        if let reason = machines.lackOfNamespaces {
+            let text = "the machines share your processes, so a seed may not repeat: namespaces don't work here"
+            record(.sharedProcesses, "\(text) (\(reason))")
+        }
+        inherited = ProgramLaunch.merge(try settings.installFiles(machines), over: inherited)
     }
 
     // MARK: Programs
@@ -183,6 +191,13 @@ final class Tracer: ProgramHost {
         ownEncounters.record(encounter)
     }
 
+    func recordChangeOfUserDisk(at path: String) {
+        guard !exchange(&hasChangedUserDisk, with: true) else { return }
+
+        let text = "a program has changed \(path) on your disk, which all machines and runs share here: use $TMPDIR"
+        result.notes.insert(LimitEncounter(.sharedDisk, text).text, at: 0)
+    }
+
     func recordListening(of program: TracedProgram) {
         if program.launch.role == .program, let replica = program.launch["REPLICA"] {
             slowStarts[replica] = .latest
@@ -241,64 +256,48 @@ final class Tracer: ProgramHost {
         }
     }
 
-    // MARK: Process IDs
-
-    private func openNamespace() {
-        switch settings.processIDs {
-        case .real(let reason):
-            reason.map(recordRealProcessIDs)
-        case .seeded:
-            do {
-                namespace = try ProcessNamespace(seed: testbed.seed)
-            } catch {
-                recordRealProcessIDs(because: "this system doesn't permit a PID namespace (\(error.message))")
-            }
-        }
-    }
-
-    private func recordRealProcessIDs(because reason: String) {
-        record(.realProcessIDs, "the programs have their real process IDs, so a seed may not repeat: " + reason)
-    }
+    // MARK: Machines
 
     /// Returns the real ID of a thread that a process has named.
     func realID(ofThread visibleID: pid_t, in process: TracedProcess) -> pid_t? {
         threads.first { $0.process === process && $0.visibleID == visibleID }?.id
     }
 
-    /// Checks a name such as `/tmp/out.$$` before a program uses it. It is the same in all runs with this seed.
-    func checkUniqueness(of path: String) throws(ThreadGone) {
-        guard let namespace, !path.hasPrefix("/proc/") else { return }
+    func hasProcesses(on machine: Machine) -> Bool {
+        programs.contains { $0.machine === machine && $0.hasProcesses }
+    }
 
-        let numbers = path.split { !$0.isNumber }.compactMap { pid_t($0) }
-        if numbers.contains(where: { agentsByProcess[$0] != nil }), !namespace.claim(path) {
-            try repeatWithRealIDs(becauseOf: path)
+    func hasReplicas(on machine: Machine) -> Bool {
+        programs.contains { $0.machine === machine && $0.hasProcesses && $0.launch.role == .program }
+    }
+
+    /// Waits until its first process has exited. The main loop handles the exits of the programs afterwards.
+    func killProcesses(of kernel: Kernel) {
+        for program in programs where program.kernel === kernel {
+            program.kill()
         }
+        guard let namespace = kernel.namespace else { return }
+
+        namespace.kill()
+        while earlyEvents[namespace.process] == nil, !events.contains(where: { $0.id == namespace.process }),
+            fetchEvent(0)
+        {}
+        events.removeAll { $0.id == namespace.process }
     }
 
-    /// Checks a file before a program reads it. The ID in an earlier run's PID file would seem to be alive again.
-    func checkPIDFile(_ path: String) throws(ThreadGone) {
-        guard namespace != nil, path.hasSuffix(".pid") || path.hasSuffix(".lock"), Files.isRegular(path),
-            let file = SharedFiles.realPath(of: path), writersByFile[file] == nil,
-            let bytes = try? Files.read(path, limit: 1_024),
-            let id = pid_t(String(decoding: bytes, as: UTF8.self).prefix(while: \.isNumber)), agentsByProcess[id] != nil
-        else { return }
-
-        try repeatWithRealIDs(becauseOf: path)
-    }
-
-    private func repeatWithRealIDs(becauseOf path: String) throws(ThreadGone) {
-        settings.onNeedForRealProcessIDs(
-            "a first attempt was stopped, because another run uses \(path) too. Keep that in $TMPDIR"
-        )
-        result.needsRepetition = true
-        stop()
-        throw ThreadGone()
+    /// Moves the deadlines that are dates, after a wall clock has jumped ahead by this time.
+    func moveWallDeadlines(of clock: SharedClock, by jump: Duration) {
+        for thread in threads where thread.clock === clock {
+            thread.followWallClock(by: jump)
+        }
+        for timer in timers where timer.clock === clock {
+            timer.followWallClock(by: jump)
+        }
     }
 
     // MARK: The main loop
 
     func run() -> RunRemarks {
-        openNamespace()
         while !isStopped {
             if mayBeBusy {
                 settle()
@@ -347,12 +346,23 @@ final class Tracer: ProgramHost {
         }
         programs.removeAll(where: \.isFinished)
 
-        if !mayBeBusy, let program = programs.first(where: { !$0.hasStarted && !$0.isFrozen }) {
-            mayBeBusy = true
-            if let (id, status) = program.spawn(in: inherited) {
-                add(id, to: TracedProcess(id, of: program))
-                events.append((id, Event(status)))
-            }
+        do {
+            try machines.completeRestarts()
+            try startNextProgram()
+        } catch {
+            abort("a machine cannot start (\(error.message)): use fewer replicas, or pass -real-time")
+        }
+    }
+
+    private func startNextProgram() throws(IOError) {
+        let next = programs.first { !$0.hasStarted && !$0.isFrozen && machines.canStart($0) }
+        guard !mayBeBusy, let program = next else { return }
+
+        mayBeBusy = true
+        let kernel = try machines.kernel(of: program.machine, at: program.launch.agent)
+        if let (id, status) = program.spawn(on: kernel, in: inherited) {
+            add(id, to: TracedProcess(id, of: program, on: kernel))
+            events.append((id, Event(status)))
         }
     }
 
@@ -380,7 +390,9 @@ final class Tracer: ProgramHost {
                 recordComputation(of: busy.take()?.time ?? .zero)
             }
             log("the clock moves by \(GoDuration.format(next - now))")
-            clock.advance(to: next)
+            for machine in machines.all {
+                machine.kernel?.clock.advance(to: next)
+            }
             simulation.advance(by: next - now)
         }
     }
@@ -420,7 +432,7 @@ final class Tracer: ProgramHost {
     /// Resumes the threads that wait to read the clock. Another one may be spinning for them, as in Erlang.
     private func releaseClockReaders() {
         for thread in threads where thread.pending?.isSpinning == true && thread.deadline != nil {
-            clock.advance(to: clock.time)
+            thread.clock.advance(to: thread.clock.time)
             thread.expire()
         }
     }
@@ -504,7 +516,7 @@ final class Tracer: ProgramHost {
         threads.append(thread)
         threadsByID[id] = thread
         if id == process.id {
-            agentsByProcess[thread.visibleID] = process.program.launch.agent
+            process.kernel.processIDs.insert(thread.visibleID)
         }
         if let event = earlyEvents.removeValue(forKey: id) {
             events.insert((id, event), at: 0)
@@ -543,7 +555,7 @@ final class Tracer: ProgramHost {
 
     private func killAll() {
         terminateAll {}
-        namespace?.kill()
+        machines.kill()
         events += earlyEvents.map { ($0, $1) }
         while !events.isEmpty || fetchEvent(0) {
             let (id, event) = events.removeFirst()
@@ -560,7 +572,8 @@ final class Tracer: ProgramHost {
         threads.map(\.id).forEach(remove)
         // The programs' closures keep their run alive, and with it the tracer.
         programs = []
-        namespace = nil
+        simulation.startCheckScripts(with: nil)
+        machines.close()
         busyProgram = nil
         timers = []
     }

@@ -59,7 +59,7 @@ struct ScriptedExam: @unchecked Sendable {
     /// Runs a scenario whose programs are this script.
     func run(_ scenario: Scenario) throws -> ScenarioRun {
         let driver = try makeDriver(for: scenario.settings, in: shape)
-        let engine = ScenarioRunner.Engine(isVirtual: true, jobs: 1, variables: []) { _ in driver }
+        let engine = ScenarioRunner.Engine(isVirtual: true, jobs: 1) { _ in driver }
         return try ScenarioRunner(engine).run(scenario, RunSettings(seed: 1))
     }
 
@@ -101,6 +101,7 @@ private final class ScriptedHost: ProgramHost {
     let testbed: Testbed
     var hasGaps: Bool { script.hasGaps }
     let encounters: [LimitEncounter] = []
+    let disks: any MachineDisks = UserDisk()
 
     private let script: ScriptedExam
     private let network: ClientNetwork

@@ -54,7 +54,24 @@ public enum TestSystem {
         let isRestricted = scope == "3\n" || (scope == "2\n" && geteuid() != 0)
         return !isDenied && !isRestricted
     }()
+
+    /// True if the system lets us mount an overlay in namespaces of our own. `tracing.py` does the same.
+    public static let permitsNamespaces: Bool = {
+        let script =
+            "mount -t tmpfs none /tmp && mkdir /tmp/a /tmp/b && mount -t overlay -o lowerdir=/tmp/a:/tmp/b none /tmp/a"
+        let user = geteuid() == 0 ? "" : "--map-root-user"
+        let command = "unshare \(user) --mount --net --pid --fork --mount-proc sh -c '\(script)' 2> /dev/null"
+
+        let words: [String] = ["sh", "-c", command]
+        let arguments = words.map { strdup($0) }
+        defer { arguments.forEach { free($0) } }
+        var (child, status): (pid_t, Int32) = (0, 1)
+        guard posix_spawn(&child, "/bin/sh", nil, nil, arguments + [nil], [nil]) == 0 else { return false }
+        while waitpid(child, &status, 0) < 0, errno == EINTR {}
+        return permitsTracing && status == 0
+    }()
     #else
     public static let permitsTracing = false
+    public static let permitsNamespaces = false
     #endif
 }

@@ -21,10 +21,13 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
+#include <sys/inotify.h>
 #include <sys/ioctl.h>
+#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/sem.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/syscall.h>
 #include <sys/sysinfo.h>
 #include <sys/time.h>
@@ -510,6 +513,25 @@ PROBE(recvmsg) {
     CHECK(CALL(recvmsg, server, messages, 0) == 5 && name.sin_family == AF_INET);
 }
 
+PROBE(control_messages) {
+    open_udp();
+    setsockopt(server, SOL_IP, IP_PKTINFO, &(int){1}, sizeof(int));
+    setsockopt(server, SOL_IP, IP_RECVTTL, &(int){1}, sizeof(int));
+    _Alignas(struct cmsghdr) char control[256];
+    struct msghdr message = {.msg_control = control, .msg_controllen = sizeof control};
+    write(client, "a", 1);
+    CHECK(recvmsg(server, &message, 0) == 0 && !(message.msg_flags & MSG_CTRUNC));
+
+    struct cmsghdr *first = CMSG_FIRSTHDR(&message), *second = first ? CMSG_NXTHDR(&message, first) : NULL;
+    CHECK(second && first->cmsg_type == IP_PKTINFO && second->cmsg_type == IP_TTL && *(int *)CMSG_DATA(second) == 64);
+    struct in_pktinfo *info = (struct in_pktinfo *)CMSG_DATA(first);
+    CHECK(info->ipi_ifindex == if_nametoindex("lo") && info->ipi_addr.s_addr == htonl(INADDR_LOOPBACK));
+
+    write(client, "a", 1);
+    message.msg_controllen = CMSG_SPACE(sizeof *info);
+    CHECK(recvmsg(server, &message, 0) == 0 && message.msg_flags & MSG_CTRUNC);
+}
+
 PROBE(recvmmsg) {
     open_udp();
     write(client, "hello", 5);
@@ -634,7 +656,7 @@ PROBE(open) {
     CHECK(read(CALL(open, "/etc/resolv.conf", O_RDONLY), text, 99) > 0 && strstr(text, "127.0.0.1\n"));
     CHECK(!strstr(text, "search"));
 }
-PROBE(openat) { CHECK(read(CALL(openat, AT_FDCWD, "/etc/hosts", O_RDONLY), text, 99) > 0 && strstr(text, "127.0.255.")); }
+PROBE(openat) { CHECK(read(CALL(openat, AT_FDCWD, "/etc/hosts", O_RDONLY), text, 99) > 0 && strstr(text, "10.127.0.")); }
 
 static long age(int file) {
     struct stat status;
@@ -660,16 +682,53 @@ PROBE(pwrite64) {
         CHECK(age(folder) == age(file) && syscall(SYS_##name, __VA_ARGS__) >= 0 && age(target) == 0); \
     }
 
-PROBE(flock) {
-    int first = creat("lock", 0600), second = creat("lock", 0600);
-    CHECK(CALL(flock, first, LOCK_EX) == 0 && FAILS(CALL(flock, second, LOCK_EX | LOCK_NB), EAGAIN));
+PROBE(statfs) {
+    struct statfs status;
+    CHECK(CALL(statfs, ".", &status) == 0 && status.f_bavail > 0);
 }
 
-PROBE(fcntl) {
-    int first = creat("lock", 0600), second = creat("lock", 0600);
-    struct flock lock = {.l_type = F_WRLCK};
-    CHECK(fcntl(first, F_OFD_SETLK, &lock) == 0 && FAILS(fcntl(second, F_SETLK, &lock), EAGAIN));
-    CHECK(fcntl(first, F_GETFD) == 0);
+PROBE(fstatfs) {
+    struct statfs status;
+    CHECK(CALL(fstatfs, open(".", O_RDONLY), &status) == 0 && status.f_bavail > 0);
+}
+
+// Giving a file its virtual time causes no event.
+PROBE(watched_folder) {
+    int events = inotify_init1(IN_NONBLOCK);
+    CHECK(inotify_add_watch(events, ".", IN_ATTRIB) >= 0);
+    sleep(1000);
+    int file = creat("new", 0600);
+    CHECK(write(file, "x", 1) == 1 && age(file) == 0 && age(open(".", O_RDONLY)) == 0);
+    CHECK(FAILS(read(events, text, sizeof text), EAGAIN));
+}
+
+// The test fills the disk after ten seconds.
+PROBE(full_disk) {
+    int file = creat("old", 0600);
+    struct statfs status;
+    sleep(20);
+    CHECK(FAILS(write(file, "x", 1), ENOSPC) && FAILS(pwrite(file, "x", 1, 0), ENOSPC));
+    CHECK(posix_fallocate(file, 0, 1) == ENOSPC);
+    CHECK(FAILS(creat("new", 0600), ENOSPC) && FAILS(mkdir("new", 0700), ENOSPC) && FAILS(symlink("a", "new"), ENOSPC));
+    CHECK(FAILS(mkdir(".", 0700), EEXIST) && open("old", O_WRONLY | O_CREAT, 0600) >= 0);
+    CHECK(fstatfs(file, &status) == 0 && status.f_bavail == 0 && statfs(".", &status) == 0 && status.f_bavail == 0);
+    CHECK(write(open("/dev/null", O_WRONLY), "x", 1) == 1 && write(memfd_create("a", 0), "x", 1) == 1);
+    CHECK(ftruncate(file, 0) == 0 && rename("old", "new") == 0 && unlink("new") == 0);
+}
+
+// The test moves the wall clock a minute ahead after ten seconds. Only the waits for a date end sooner.
+PROBE(clock_jump) {
+    time_t start = time(NULL);
+    int by_date = timerfd_create(CLOCK_REALTIME, 0), by_delay = timerfd_create(CLOCK_REALTIME, 0);
+    timerfd_settime(by_date, TFD_TIMER_ABSTIME, &(struct itimerspec){{0}, *after(100, CLOCK_REALTIME)}, NULL);
+    timerfd_settime(by_delay, 0, &(struct itimerspec){{0}, {100}}, NULL);
+    TAKES(30, clock_nanosleep(CLOCK_REALTIME, TIMER_ABSTIME, after(90, CLOCK_REALTIME), NULL) == 0);
+
+    struct timeval now;
+    CHECK(gettimeofday(&now, NULL) == 0 && now.tv_sec == start + 90 && time(NULL) == start + 90);
+    CHECK(CALL(gettimeofday, &now, NULL) == 0 && now.tv_sec == start + 90 && CALL(time, NULL) == start + 90);
+    TAKES(10, read(by_date, text, 8) == 8);
+    TAKES(60, read(by_delay, text, 8) == 8);
 }
 
 TOUCHES(file, pwritev, file, &(struct iovec){"x", 1}, 1, 0L, 0L)

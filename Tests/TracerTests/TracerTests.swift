@@ -39,7 +39,7 @@ struct TracerTests {
     @Test(arguments: [
         "ignored_signal", "stop_and_continue", "polling_the_clock", "spinning_for_a_clock_reader", "half_close",
         "large_transfer", "denied_calls", "wake", "requeue",
-        "signals_during_injection", "look_up consul.service.consul", "look_up $HOSTNAME",
+        "signals_during_injection", "control_messages", "look_up consul.service.consul", "look_up $HOSTNAME",
     ])
     func program_behavesAsOnLinux(name: String) {
         expectEqual(TracedRun.runScript("\(probe) \(name)"), "ok")
@@ -91,12 +91,16 @@ struct TracerTests {
         let configuration = try EmbeddedTestbed.configuration("", simulation: .null)
         let isReleased = Threads.map([configuration]) { configuration in
             weak var clock: SharedClock?
+            var hasHadClock = false
             _ = TracedRun().perform(on: .forPrograms(configuration, seed: 1)) { host, done in
-                clock = (host as? Tracer)?.clock
                 let program = host.start(ProgramLaunch(["sleep", "99"], as: .program, agent: 0) { _, _ in done() })
-                host.testbed.after(.seconds(1), program.kill)
+                host.testbed.after(.seconds(1)) {
+                    clock = (program as? TracedProgram)?.kernel?.clock
+                    hasHadClock = clock != nil
+                    program.kill()
+                }
             }
-            return clock == nil
+            return hasHadClock && clock == nil
         }
         expectEqual(isReleased, [true])
     }
@@ -118,7 +122,8 @@ struct TracerTests {
             let place = address.isIP ? "\(try require(SocketAddress(boundTo: server)).port)" : folder.path + "/s"
             let output = TracedRun.runScript("\(probe) \(name) \(place)")
             expect(output.hasPrefix("ok\n"), output)
-            expect(output, contains: place + (address.isIP ? " has refused a connection" : " is not on"))
+            let isUnreachable = address.isIP || TestSystem.permitsNamespaces
+            expect(output, contains: place + (isUnreachable ? " has refused a connection" : " is not on"))
             if address.isIP {
                 expectEqual(accept(server, nil, nil), -1)
             }
@@ -129,16 +134,58 @@ struct TracerTests {
         expect(TracedRun.runScript("\(probe) look_up db.example"), contains: "needs db.example, which is outside")
     }
 
-    @Test(arguments: [(":", false), ("echo >> file", true), ("echo > new; mv new ./file", true)])
-    func changedFile_isShared_onlyIfACopyWritesIt(script: String, isShared: Bool) {
-        var run = TracedRun()
-        run.sharedFiles = SharedFiles(since: WallClock().now - .seconds(60))
-        folder.write([], to: "file")
+    // MARK: Files
 
-        let outputs = ["/a", "/b"].map {
-            TracedRun.runScript("cd \(folder.path); \(script); cat file", variables: ["TMPDIR=" + $0], with: run)
+    private static let sharedDisk: TracedRun = {
+        var run = TracedRun()
+        run.usesNamespaces = false
+        return run
+    }()
+
+    @Test(.enabled(if: TestSystem.permitsNamespaces, "needs namespaces"))
+    func files_ofTheUser_stayAsTheyAre() {
+        folder.write(Array("old".utf8), to: "changed")
+        folder.write([], to: "removed")
+
+        let script = "cd \(folder.path); cat changed; echo new > changed; rm removed; mkdir added; cat changed; ls"
+        for _ in 1...2 {
+            expectEqual(TracedRun.runScript(script), "oldnew\nadded\nchanged")
         }
-        expectEqual(outputs.map { $0.contains("share the file") }, [false, isShared])
+        expectEqual(try? Files.names(in: folder.path), ["changed", "removed"])
+        expectEqual(folder.content("changed"), Array("old".utf8))
+    }
+
+    @Test(.enabled(if: TestSystem.permitsNamespaces, "needs namespaces"))
+    func files_getVirtualTimes_withoutAnEvent() {
+        expectEqual(TracedRun.runScript("cd \(folder.path); \(probe) watched_folder"), "ok")
+    }
+
+    @Test(.enabled(if: TestSystem.permitsNamespaces, "needs namespaces"))
+    func files_ofTheKernel_areReadOnly() {
+        let script = "for path in /dev /sys/kernel /proc/sys/kernel/panic; do test -w $path && echo $path; done"
+        expectEqual(TracedRun.runScript(script), "")
+    }
+
+    @Test(
+        arguments: [
+            ("echo > own/a; cat old; echo > /dev/null; mkdir own 2> /dev/null", nil),
+            ("echo > a.log; echo > b", "a.log"),
+            ("mkdir a; mkdir b", "a"),
+            ("rm old", "old"),
+        ] as [(String, String?)]
+    )
+    func sharedDisk_getsOneWarning_forTheFirstChangeOutsideTheOwnFolder(script: String, file: String?) throws {
+        let path = try require(Files.realPath(of: folder.path))
+        folder.write([], to: "old")
+        mkdir(path + "/own", 0o700)
+
+        let output = TracedRun.runScript(
+            "cd \(path); " + script,
+            variables: ["TMPDIR=\(path)/own"],
+            with: Self.sharedDisk
+        )
+        let warning = "on your disk, which all machines and runs share here: use $TMPDIR (limit: shared disk)"
+        expectEqual(output, file.map { "a program has changed \(path)/\($0) \(warning)" } ?? "")
     }
 
     // MARK: Faults
@@ -147,7 +194,7 @@ struct TracerTests {
     private func run(
         _ script: String,
         at seconds: Int,
-        processIDs: TracedRun.ProcessIDs = .seeded,
+        usesNamespaces: Bool = true,
         _ action: @escaping @Sendable (Testbed, any ProgramHandle) -> Void
     ) throws -> String {
         let configuration = try EmbeddedTestbed.configuration(
@@ -157,7 +204,7 @@ struct TracerTests {
         return Threads.map([script]) { script in
             var result = ""
             var run = TracedRun()
-            run.processIDs = processIDs
+            run.usesNamespaces = usesNamespaces
             let remarks = run.perform(on: .forPrograms(configuration, seed: 1)) { host, done in
                 var launch = ProgramLaunch(["/bin/sh", "-c", script], as: .program, agent: 1) {
                     result = "\($0) \($1)"
@@ -172,8 +219,25 @@ struct TracerTests {
     }
 
     @Test func connectAndKeepAlive_timeOut_whenTheNetworkIsCut() throws {
-        let output = try run("\(probe) network_timeouts 127.0.255.1", at: 10) { testbed, _ in
+        let output = try run("\(probe) network_timeouts 10.127.0.1", at: 10) { testbed, _ in
             _ = try? testbed.perform(.inject(Injection(.partition([["s1"]]))))
+        }
+        expectEqual(output, "0 ok\n")
+    }
+
+    @Test(arguments: [true, false])
+    func fullDisk_failsTheCallsThatNeedSpace(usesNamespaces: Bool) throws {
+        let script = "cd \(folder.path); \(probe) full_disk"
+        let output = try run(script, at: 10, usesNamespaces: usesNamespaces) { testbed, _ in
+            _ = try? testbed.perform(.inject(Injection(.fillDisk("machine:c1"))))
+        }
+        expectEqual(output, "0 ok\n")
+    }
+
+    @Test(arguments: [true, false])
+    func clockOffset_movesTheWaitsForADate(usesNamespaces: Bool) throws {
+        let output = try run("\(probe) clock_jump", at: 10, usesNamespaces: usesNamespaces) { testbed, _ in
+            _ = try? testbed.perform(.inject(Injection(.skewClock("machine:c1", offset: .seconds(60)))))
         }
         expectEqual(output, "0 ok\n")
     }
@@ -194,7 +258,7 @@ struct TracerTests {
     }
 
     @Test func kill_includesDetachedChildren() throws {
-        let output = try run("(setsid sleep 9999 & echo $!); sleep 99", at: 5, processIDs: .real(reason: nil)) {
+        let output = try run("(setsid sleep 9999 & echo $!); sleep 99", at: 5, usesNamespaces: false) {
             $1.kill()
         }
         let words = output.split(whereSeparator: \.isWhitespace)

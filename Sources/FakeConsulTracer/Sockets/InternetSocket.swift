@@ -12,30 +12,31 @@ class InternetSocket: Channel {
         let name: Int32
 
         private static let simulated: [Int32: [Int32]] = [
-            SOL_SOCKET: [SO_REUSEADDR, SO_REUSEPORT, SO_KEEPALIVE, SO_RCVTIMEO, SO_SNDTIMEO],
+            SOL_SOCKET: [SO_REUSEADDR, SO_REUSEPORT, SO_KEEPALIVE, SO_RCVTIMEO, SO_SNDTIMEO, SO_TIMESTAMP],
             SOL_TCP: [TCP_KEEPIDLE, TCP_KEEPINTVL, TCP_KEEPCNT, TCP_USER_TIMEOUT, TCP_SYNCNT],
-            SOL_IP: [IP_FREEBIND],
+            SOL_IP: [IP_FREEBIND, IP_PKTINFO, IP_RECVTTL, IP_RECVTOS],
+            SOL_IPV6: [IPV6_RECVPKTINFO, IPV6_RECVHOPLIMIT, IPV6_RECVTCLASS],
         ]
         /// These are only stored. They tune packets and buffers, which the simulated network doesn't have.
         private static let harmless: [Int32: [Int32]] = [
             SOL_SOCKET: [
                 SO_SNDBUF, SO_RCVBUF, SO_SNDBUFFORCE, SO_RCVBUFFORCE, SO_BROADCAST, SO_LINGER, SO_OOBINLINE,
                 SO_PRIORITY,
-                SO_DEBUG, SO_DONTROUTE, SO_MARK, SO_BINDTODEVICE, SO_TIMESTAMP, SO_RCVLOWAT,
+                SO_DEBUG, SO_DONTROUTE, SO_MARK, SO_BINDTODEVICE, SO_RCVLOWAT,
             ],
             SOL_TCP: [
                 TCP_NODELAY, TCP_CORK, TCP_QUICKACK, TCP_MAXSEG, TCP_DEFER_ACCEPT, TCP_FASTOPEN, TCP_CONGESTION,
                 TCP_LINGER2, TCP_WINDOW_CLAMP, TCP_NOTSENT_LOWAT, TCP_FASTOPEN_CONNECT,
             ],
             SOL_IP: [
-                IP_TOS, IP_TTL, IP_RECVERR, IP_RECVTOS, IP_PKTINFO, IP_MTU_DISCOVER, IP_BIND_ADDRESS_NO_PORT,
+                IP_TOS, IP_TTL, IP_RECVERR, IP_MTU_DISCOVER, IP_BIND_ADDRESS_NO_PORT,
                 IP_MULTICAST_IF, IP_MULTICAST_TTL, IP_MULTICAST_LOOP, IP_MULTICAST_ALL, IP_ADD_MEMBERSHIP,
-                IP_DROP_MEMBERSHIP, IP_RECVTTL,
+                IP_DROP_MEMBERSHIP,
             ],
             SOL_IPV6: [
-                IPV6_V6ONLY, IPV6_TCLASS, IPV6_UNICAST_HOPS, IPV6_RECVERR, IPV6_RECVTCLASS, IPV6_RECVPKTINFO,
+                IPV6_V6ONLY, IPV6_TCLASS, IPV6_UNICAST_HOPS, IPV6_RECVERR,
                 IPV6_MTU_DISCOVER, IPV6_MULTICAST_IF, IPV6_MULTICAST_HOPS, IPV6_MULTICAST_LOOP, IPV6_JOIN_GROUP,
-                IPV6_LEAVE_GROUP, ipv6MulticastAll, IPV6_RECVHOPLIMIT, IPV6_DONTFRAG,
+                IPV6_LEAVE_GROUP, ipv6MulticastAll, IPV6_DONTFRAG,
             ],
         ]
         private static let ipv6MulticastAll: Int32 = 29
@@ -153,12 +154,38 @@ final class DatagramSocket: InternetSocket {
 
         let destination = network.destination(for: address)
         aliases[destination] = destination == address ? nil : address
-        if [53, network.simulated.dnsPort].contains(address.port), let host = network.simulated.outsideHost(in: bytes) {
+        let isForAgent = network.simulated.isAgentDNS(destination, for: program.owner)
+        if isForAgent, let host = network.simulated.outsideHost(in: bytes) {
             tracer.recordMissingServer(ProgramNetwork.gap(forServer: host))
         } else if !network.simulated.isInside(destination, isUDP: true) {
             tracer.recordNote("the datagrams to \(address.text) were lost, because that is outside the simulation")
         }
         simulated?.send(bytes, to: destination)
+    }
+
+    /// Returns the control messages that its options ask for, each with its `cmsghdr`, for a datagram from a sender.
+    func controlMessages(for sender: VirtualAddress, on kernel: Kernel) -> [[UInt8]] {
+        // A datagram from localhost was sent to localhost, and any other to the machine's address.
+        let isLocal = sender.host == VirtualAddress.localhost
+        let host = isLocal ? sender.host : network.simulated.machine(of: agent).address
+        let index = [UInt8](contentOf: (isLocal ? nil : kernel.interface?.index) ?? NetworkInterface.loopbackIndex)
+        let v4 = IPAddress(host)?.bytes.suffix(4).map { $0 } ?? []
+        let v6 = [UInt8](repeating: 0, count: 10) + [0xff, 0xff] + v4
+        let hops = [UInt8](contentOf: Int32(64))
+        let now = timespec(kernel.clock.wallTime)
+
+        let all: [(level: Int32, option: Int32, type: Int32, data: [UInt8])] = [
+            (SOL_SOCKET, SO_TIMESTAMP, SO_TIMESTAMP, [UInt8](contentOf: (now.tv_sec, now.tv_nsec / 1_000))),
+            (SOL_IP, IP_PKTINFO, IP_PKTINFO, index + v4 + v4),
+            (SOL_IP, IP_RECVTTL, IP_TTL, hops),
+            (SOL_IP, IP_RECVTOS, IP_TOS, [0]),
+            (SOL_IPV6, IPV6_RECVPKTINFO, IPV6_PKTINFO, v6 + index),
+            (SOL_IPV6, IPV6_RECVHOPLIMIT, IPV6_HOPLIMIT, hops),
+            (SOL_IPV6, IPV6_RECVTCLASS, IPV6_TCLASS, [0, 0, 0, 0]),
+        ]
+        return all.filter { (option($0.level, $0.option) ?? 0) != 0 }.map { level, _, type, data in
+            [UInt8](contentOf: (MemoryLayout<cmsghdr>.size + data.count, level, type)) + data
+        }
     }
 
     private func handle(_ event: VirtualDatagramSocket.Event) {

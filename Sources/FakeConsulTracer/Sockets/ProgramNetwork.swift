@@ -15,6 +15,8 @@ final class ProgramNetwork {
     private var listenerCount = 0
     /// The addresses that have refused a program, with the first time. A server may still start there.
     private var refusedAddresses: [VirtualAddress: Instant] = [:]
+    /// The user's own Unix sockets that programs have tried to reach.
+    private var refusedPaths: Set<String> = []
     /// For each agent, the time until which its requests so far would last at the sustained rate.
     private var backlogs: [String: Instant] = [:]
     private lazy var tls = Result { try TLSContext.server(presenting: tracer.settings.tls) }
@@ -88,12 +90,19 @@ final class ProgramNetwork {
 
     // MARK: Destinations
 
-    /// Maps a program's destination into the simulation. Queries to any name server go to the local agent.
+    /// Maps a program's destination into the simulation.
+    ///
+    /// The local agent stands in for any outside name server. It must not be reached at port 53, where a forwarder
+    /// such as dnsmasq would get its own queries.
     func destination(for address: VirtualAddress) -> VirtualAddress {
-        let isLocal =
-            address.host == "::" || EmbeddedTestbed.interfaceAddresses.contains(address.host)
-            || address.port == 53 && !simulated.isMachine(address.host)
-        return isLocal ? VirtualAddress(host: VirtualAddress.localhost, port: address.port) : address.asDestination
+        let isLocal = address.host == "::" || EmbeddedTestbed.interfaceAddresses.contains(address.host)
+        let destination = isLocal ? VirtualAddress(host: "localhost", port: address.port) : address
+        guard address.port == 53, !simulated.isMachine(destination.asDestination.host) else {
+            return destination.asDestination
+        }
+
+        let isOutside = IPAddress(address.host)?.isLoopback != true
+        return VirtualAddress(host: VirtualAddress.localhost, port: isOutside ? simulated.dnsPort ?? 53 : 53)
     }
 
     func acceptTLS() -> TLSSession? {
@@ -112,6 +121,12 @@ final class ProgramNetwork {
         // The address of an instance can change again before the run ends.
         if refusedAddresses.count < 1_000, !simulated.isInside(address) {
             refusedAddresses[address] = refusedAddresses[address] ?? tracer.testbed.now
+        }
+    }
+
+    func recordRefusal(atPath path: String) {
+        if refusedPaths.count < 1_000 {
+            refusedPaths.insert(path)
         }
     }
 
@@ -155,8 +170,8 @@ final class ProgramNetwork {
     }
 
     var notes: [String] {
-        missingServers.filter(Self.mayBeClosed).map {
-            "\($0.text) has refused a connection: if the program needs a server there, start it in the same command"
+        (missingServers.filter(Self.mayBeClosed).map(\.text) + refusedPaths.sorted()).map {
+            "\($0) has refused a connection: if the program needs a server there, start it in the same command"
         }
     }
 }

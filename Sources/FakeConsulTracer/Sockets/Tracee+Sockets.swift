@@ -37,6 +37,9 @@ extension Tracee {
     func createSocket() throws -> SystemCall.Action {
         let (type, transport) = (int(1), int(2))
         let family = int(0)
+        if family == AF_NETLINK {
+            tracer.machines.updateNetwork(of: program.machine, at: program.launch.agent)
+        }
         guard ![AF_UNIX, AF_NETLINK, AF_ALG].contains(family) else { return .proceed }
         guard family == AF_INET || family == AF_INET6 else {
             throw family == AF_PACKET ? deny("a packet socket", with: EAFNOSUPPORT) : SystemError(EAFNOSUPPORT)
@@ -60,12 +63,7 @@ extension Tracee {
 
     func bindSocket() throws -> SystemCall.Action {
         let (pointer, length) = (self[1], int(2))
-        guard let socket = channel as? InternetSocket else {
-            if let path = try unixPath(), !program.owns(path) {
-                try tracer.checkUniqueness(of: path)
-            }
-            return .proceed
-        }
+        guard let socket = channel as? InternetSocket else { return .proceed }
 
         try socket.bind(to: address(at: pointer, length: length))
         return .result(0)
@@ -125,16 +123,11 @@ extension Tracee {
     func controlDevice() throws -> SystemCall.Action {
         let (operation, pointer) = (int(1), self[2])
         let cloneFile: Int32 = 0x4004_9409
-        guard operation != cloneFile else { return try change(.init(descriptor: 0)) }
+        guard operation != cloneFile else { return try change(.init(descriptor: 0), needsSpace: .always) }
         guard [SIOCGIFADDR, SIOCGIFDSTADDR, SIOCGIFBRDADDR, SIOCGIFNETMASK].contains(operation) else { return .proceed }
 
-        let descriptor = socket(AF_INET, Int32(SOCK_DGRAM.rawValue) | O_CLOEXEC, 0)
-        defer { closeDescriptor(descriptor) }
-
         var request = try bytes(MemoryLayout<ifreq>.size, at: pointer)
-        let result = request.withUnsafeMutableBytes {
-            systemCall(SYS_ioctl, Int(descriptor), Int(operation), Int(bitPattern: $0.baseAddress))
-        }
+        let result = kernel.interface?.control(operation, &request) ?? NetworkInterface.askComputer(operation, &request)
         try write(bytes: request, to: pointer)
         return .result(result)
     }
@@ -228,16 +221,22 @@ extension Tracee {
         }
 
         return .then { [self] result in
-            guard result == 0 else { return result }
+            guard result == 0 else {
+                // An overlay doesn't lead to the user's own server.
+                if tracer.machines.storage != nil, stat(link: path)?.isSocket == true {
+                    tracer.network.recordRefusal(atPath: path)
+                }
+                return result
+            }
 
             let length = try scratch([UInt8](contentOf: 8))
             try inject(SYS_getsockopt, Int(descriptor), Int(SOL_SOCKET), Int(SO_PEERCRED), length + 8, length)
             let (server, user) = try read((pid_t, uid_t).self, at: length + 8)
             // A datagram socket, as for syslog, has no peer.
-            guard user != .max, tracer.agentsByProcess[server] != program.launch.agent else { return 0 }
+            guard user != .max, !kernel.processIDs.contains(server) else { return 0 }
 
             tracer.recordMissingServer(
-                "the server at \(path) is not on the program's simulated machine: start it in the same command, with its socket in $TMPDIR"
+                "the server at \(path) is not on the program's simulated machine: start it in the same command"
             )
             try inject(SYS_shutdown, Int(descriptor), SHUT_RDWR)
             throw SystemError(ECONNREFUSED)

@@ -33,9 +33,6 @@ extension Tracee {
         if transfer == .buffer, file.st_mode & S_IFMT == S_IFCHR, Self.randomDevices.contains(file.st_rdev) {
             return .result(try writeRandomBytes(count, to: buffer))
         }
-        if file.isRegular {
-            recordRead()
-        }
         guard file.isSocket else { return .proceed }
 
         var call = socketCall(on: file.st_ino, timeout: SO_RCVTIMEO)
@@ -61,7 +58,8 @@ extension Tracee {
 
     func splice() throws -> SystemCall.Action {
         file(int(2)).map(process.program.willWrite)
-        return file(descriptor)?.isSocket == true ? try receive(.file) : try change(.init(descriptor: 2))
+        guard file(descriptor)?.isSocket != true else { return try receive(.file) }
+        return try change(.init(descriptor: 2), needsSpace: .always)
     }
 
     func pollDescriptors() throws -> SystemCall.Action {
@@ -83,7 +81,7 @@ extension Tracee {
         tracer.recordNote(
             "the program checks a socket in a loop that never sleeps, so the tracer has slowed that loop down"
         )
-        return .restart(at: tracer.clock.time + BusyWait.delay)
+        return .restart(at: clock.time + BusyWait.delay)
     }
 
     private func prepare(_ call: inout PendingCall, toReceive transfer: Transfer, from socket: InternetSocket) throws {
@@ -101,6 +99,9 @@ extension Tracee {
             default: (0, 0)
             }
         let capacity: UInt32 = name.buffer == 0 ? 0 : try read(at: name.length)
+
+        let hasHeader = transfer == .message || transfer == .messages
+        let controlCapacity = hasHeader ? try read(msghdr.self, at: header).msg_controllen : 0
 
         // One message at a time is always allowed.
         if transfer == .messages {
@@ -120,6 +121,9 @@ extension Tracee {
                 socket.senders.removeFirst(flags & MSG_PEEK == 0 ? 1 : 0)
                 guard let first else { throw SystemError(ECONNREFUSED) }
                 sender = socket.encode(first)
+                if hasHeader {
+                    try write(socket.controlMessages(for: first, on: kernel), toHeaderAt: header, controlCapacity)
+                }
             }
             try write(sender, to: name.buffer, lengthAt: name.length, capacity: capacity)
 
@@ -129,6 +133,25 @@ extension Tracee {
         }
     }
 
+    /// Adds the control messages that fit to a `msghdr` that the kernel has filled.
+    private func write(_ messages: [[UInt8]], toHeaderAt address: Int, _ capacity: Int) throws {
+        guard !messages.isEmpty else { return }
+
+        var header: msghdr = try read(at: address)
+        var control: [UInt8] = []
+        for message in messages {
+            if control.count + message.count <= capacity {
+                control += message + repeatElement(0, count: -message.count & 7)
+            } else {
+                header.msg_flags |= Int32(MSG_CTRUNC)
+            }
+        }
+
+        header.msg_controllen = max(0, min(control.count, capacity))
+        try write(bytes: Array(control.prefix(header.msg_controllen)), to: Int(bitPattern: header.msg_control))
+        try write(bytes: [UInt8](contentOf: header), to: address)
+    }
+
     // MARK: Sending
 
     func send(_ transfer: Transfer) throws -> SystemCall.Action {
@@ -136,7 +159,7 @@ extension Tracee {
         guard let file = file(descriptor) else { return .proceed }
         guard file.isSocket else {
             process.program.willWrite(to: file)
-            return file.isRegular ? try change(.init(descriptor: 0)) : .proceed
+            return file.isRegular ? try change(.init(descriptor: 0), needsSpace: .always) : .proceed
         }
 
         var call = socketCall(on: file.st_ino, timeout: SO_SNDTIMEO)

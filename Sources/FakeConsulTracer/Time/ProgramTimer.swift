@@ -7,31 +7,42 @@ import FakeConsulLibC
 
 /// An alarm, a POSIX timer, or the timer of a `timerfd`.
 final class ProgramTimer {
-    /// The time at which its clock was 0.
-    let origin: Instant
+    let clock: SharedClock
     private(set) var interval = Duration.zero
 
+    /// The clock that absolute times refer to.
+    private let clockID: clockid_t
     private let program: TracedProgram
     private let fire: (_ expirations: Int64) -> Void
     private var deadline: Instant?
+    private var followsWallClock = false
 
-    init(of program: TracedProgram, origin: Instant = Instant(nanoseconds: 0), fire: @escaping (Int64) -> Void) {
+    init(of program: TracedProgram, on clock: SharedClock, _ clockID: clockid_t, fire: @escaping (Int64) -> Void) {
         self.program = program
-        self.origin = origin
+        self.clock = clock
+        self.clockID = clockID
         self.fire = fire
     }
 
     var dueTime: Instant { program.isFrozen ? .latest : SharedClock.roundedUp(deadline ?? .latest) }
     /// Zero only if it is disarmed.
-    var remainder: Duration { deadline.map { max(.microseconds(1), $0 - program.tracer.clock.time) } ?? .zero }
+    var remainder: Duration { deadline.map { max(.microseconds(1), $0 - clock.time) } ?? .zero }
 
     /// - Parameter value: zero to disarm it.
     func set(_ value: Duration, interval: Duration = .zero, isAbsolute: Bool = false) {
         disarm()
         self.interval = interval
+        followsWallClock = isAbsolute && SharedClock.isWallClock(clockID)
         if value > .zero {
-            deadline = (isAbsolute ? origin : program.tracer.clock.time) + value
+            deadline = ((isAbsolute ? clock.origin(of: clockID) : nil) ?? clock.time) + value
             program.tracer.timers.append(self)
+        }
+    }
+
+    /// Keeps the date at which it expires, after the wall clock has jumped ahead by this time.
+    func followWallClock(by jump: Duration) {
+        if followsWallClock {
+            deadline = deadline.map { $0 - jump }
         }
     }
 
@@ -126,8 +137,8 @@ extension Tracee {
 
     /// The kernel checks the arguments and chooses the ID, but its timer is never armed.
     func createPOSIXTimer() throws -> SystemCall.Action {
-        let (clock, settings, buffer) = (int(0), self[1], self[2])
-        guard let origin = tracer.clock.origin(of: clock) else { return .proceed }
+        let (clockID, settings, buffer) = (int(0), self[1], self[2])
+        guard clock.origin(of: clockID) != nil else { return .proceed }
 
         typealias SignalEvent = (value: Int, signal: Int32, notification: Int32, thread: pid_t)
         let event = settings == 0 ? nil : try read(SignalEvent.self, at: settings)
@@ -139,7 +150,7 @@ extension Tracee {
             let target = notification == SIGEV_THREAD_ID ? event?.thread : nil
             let thread = target.flatMap { tracer.realID(ofThread: $0, in: process) } ?? 0
             let value = event?.value ?? Int(timer)
-            process.posixTimers[timer] = ProgramTimer(of: program, origin: origin) { [id = process.id, program] _ in
+            process.posixTimers[timer] = ProgramTimer(of: program, on: clock, clockID) { [id = process.id, program] _ in
                 if notification != SIGEV_NONE {
                     tracer_signal_timer(id, thread, event?.signal ?? SIGALRM, timer, value)
                     program.tracer.recordSignal()
@@ -155,11 +166,12 @@ extension Tracee {
     }
 
     func createTimerDescriptor() throws -> SystemCall.Action {
-        let (clock, flags) = (int(0), int(1))
-        guard let origin = tracer.clock.origin(of: clock) else { throw SystemError(EINVAL) }
+        let (clockID, flags) = (int(0), int(1))
+        guard clock.origin(of: clockID) != nil else { throw SystemError(EINVAL) }
 
         let channel = TimerChannel(of: program)
-        channel.timer = ProgramTimer(of: program, origin: origin) { [weak channel] in channel?.add(expirations: $0) }
+        channel.timer = ProgramTimer(of: program, on: clock, clockID) { [weak channel] in channel?.add(expirations: $0)
+        }
         return .result(try tracer.channels.open(channel, in: self, flags: flags))
     }
 

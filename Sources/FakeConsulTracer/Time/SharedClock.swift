@@ -5,28 +5,38 @@ import CFakeConsulTracer
 import FakeConsul
 import FakeConsulLibC
 
-/// The clock that the programs read, in memory that they share with the tracer.
+/// The clock that the programs of one machine read, in memory that they share with the tracer.
 ///
 /// Each read advances it slightly, so it can be up to 20 ms ahead of the simulation.
 final class SharedClock {
     private let segment: Int32
     private let shared: UnsafeMutablePointer<tracer_clock>
+    /// True if other users of the computer could find the memory.
+    private let isExposed: Bool
 
     private static let maxLead = Duration.milliseconds(20)
-    private static let initialUptime = Duration.seconds(86_400)
     /// Deadlines are rounded up to this many nanoseconds, so that a loop with short sleeps stays affordable.
     private static let resolution: Int64 = 1_000_000
 
-    init(now: Instant) throws(SystemError) {
-        let segment = shmget(0, MemoryLayout<tracer_clock>.size, 0o600)
-        guard segment >= 0 else { throw .last }
-        // Linux keeps it until the last process has detached, and still lets others attach.
-        defer { shmctl(segment, IPC_RMID, nil) }
-        guard let address = shmat(segment, nil, 0), Int(bitPattern: address) != -1 else { throw .last }
+    init(in namespace: Namespace?, boot: Instant, now: Instant) throws(IOError) {
+        // The namespace's first process has the same memory as we have, so it attaches the segment for us.
+        func call(_ number: Int32, _ a: Int, _ b: Int = 0, _ c: Int = 0) throws(IOError) -> Int {
+            let result = try namespace?.call("the clock", number, a, b, c) ?? systemCall(number, a, b, c)
+            guard result >= 0 else { throw IOError("the clock: " + SystemError(Int32(-result)).message) }
+            return result
+        }
 
-        self.segment = segment
-        shared = address.bindMemory(to: tracer_clock.self, capacity: 1)
-        shared.pointee.boot = Int((now - Self.initialUptime).nanoseconds)
+        isExposed = namespace == nil
+        let segment = try call(SYS_shmget, 0, MemoryLayout<tracer_clock>.size, isExposed ? 0o600 : 0o666)
+        // Linux keeps it until the last process has detached, and still lets others attach.
+        defer { _ = try? call(SYS_shmctl, segment, Int(IPC_RMID)) }
+        guard let shared = UnsafeMutablePointer<tracer_clock>(bitPattern: try call(SYS_shmat, segment)) else {
+            throw IOError("the clock has no address")
+        }
+
+        self.segment = Int32(segment)
+        self.shared = shared
+        shared.pointee.boot = Int(boot.nanoseconds)
         advance(to: now)
     }
 
@@ -38,7 +48,7 @@ final class SharedClock {
     func share(with process: pid_t) -> Int {
         var owner = stat()
         var settings = shmid_ds()
-        if stat("/proc/\(process)", &owner) == 0, shmctl(segment, IPC_STAT, &settings) == 0 {
+        if isExposed, stat("/proc/\(process)", &owner) == 0, shmctl(segment, IPC_STAT, &settings) == 0 {
             settings.shm_perm.uid = owner.st_uid
             shmctl(segment, IPC_SET, &settings)
         }
@@ -47,11 +57,27 @@ final class SharedClock {
 
     var time: Instant { Instant(nanoseconds: Int64(shared.pointee.time)) }
     var boot: Instant { Instant(nanoseconds: Int64(shared.pointee.boot)) }
+    /// The time at which the wall clock was 0.
+    var epoch: Instant { Instant(nanoseconds: Int64(shared.pointee.epoch)) }
+    /// The wall clock's time since 1970.
+    var wallTime: Duration { time - epoch }
     /// True if the simulation must catch up before the next read.
     var isAhead: Bool { shared.pointee.time > shared.pointee.limit }
 
     func advance(to now: Instant) {
         tracer_advance_clock(shared, Int(now.nanoseconds), Int((now + Self.maxLead).nanoseconds))
+    }
+
+    /// Sets the wall clock ahead of the simulation, but not back before 1970. Returns the size of its jump.
+    @discardableResult
+    func setOffset(_ offset: Duration) -> Duration {
+        let former = epoch
+        shared.pointee.epoch = min(-Int(offset.nanoseconds), shared.pointee.time)
+        return former - epoch
+    }
+
+    static func isWallClock(_ clock: clockid_t) -> Bool {
+        [CLOCK_REALTIME, CLOCK_REALTIME_COARSE, CLOCK_REALTIME_ALARM, CLOCK_TAI].contains(clock)
     }
 
     func read() -> Instant {
@@ -61,7 +87,7 @@ final class SharedClock {
     /// Returns the time at which a clock was 0; nil for CPU time, which stays real.
     func origin(of clock: clockid_t) -> Instant? {
         switch clock {
-        case CLOCK_REALTIME, CLOCK_REALTIME_COARSE, CLOCK_REALTIME_ALARM, CLOCK_TAI: Instant(nanoseconds: 0)
+        case _ where Self.isWallClock(clock): epoch
         case CLOCK_MONOTONIC, CLOCK_MONOTONIC_RAW, CLOCK_MONOTONIC_COARSE, CLOCK_BOOTTIME, CLOCK_BOOTTIME_ALARM: boot
         default: nil
         }
@@ -107,7 +133,7 @@ extension Tracee {
 
     /// Reads the clock. A thread that polls it first waits for the simulation, so that its loop can end.
     private func readClock(_ finish: @escaping (Instant) throws -> Int) throws -> SystemCall.Action {
-        let clock = tracer.clock
+        let clock = clock
         guard clock.isAhead else { return .result(try finish(clock.read())) }
 
         let call = PendingCall(number: SYS_pause, deadline: clock.time, restart: .always, isSpinning: true) {
@@ -117,11 +143,11 @@ extension Tracee {
     }
 
     func getClockTime() throws -> SystemCall.Action {
-        let (clock, buffer) = (int(0), self[1])
-        guard let origin = tracer.clock.origin(of: clock) else { return .proceed }
+        let (id, buffer) = (int(0), self[1])
+        guard clock.origin(of: id) != nil else { return .proceed }
 
         return try readClock { [self] now in
-            try write(now - origin, as: .timespec, to: buffer)
+            try write(now - (clock.origin(of: id) ?? now), as: .timespec, to: buffer)
             return 0
         }
     }
@@ -129,7 +155,7 @@ extension Tracee {
     func getTimeOfDay() throws -> SystemCall.Action {
         let (buffer, zone) = (self[0], self[1])
         return try readClock { [self] now in
-            try write(.nanoseconds(now.nanoseconds), as: .timeval, to: buffer)
+            try write(now - clock.epoch, as: .timeval, to: buffer)
             if zone != 0 {
                 try write(0, to: zone)
             }
@@ -140,21 +166,22 @@ extension Tracee {
     func getSeconds() throws -> SystemCall.Action {
         let buffer = self[0]
         return try readClock { [self] now in
+            let seconds = (now - clock.epoch).components.seconds
             if buffer != 0 {
-                try write(now.seconds, to: buffer)
+                try write(seconds, to: buffer)
             }
-            return Int(now.seconds)
+            return Int(seconds)
         }
     }
 
     func getTicks() -> SystemCall.Action {
-        .then { [clock = tracer.clock] in $0 < 0 ? $0 : Int((clock.read() - clock.boot).milliseconds / 10) }
+        .then { [clock] in $0 < 0 ? $0 : Int((clock.read() - clock.boot).milliseconds / 10) }
     }
 
     func getUptime() -> SystemCall.Action {
         let buffer = self[0]
         return .then { [self] result in
-            try write((tracer.clock.time - tracer.clock.boot).components.seconds, to: buffer)
+            try write((clock.time - clock.boot).components.seconds, to: buffer)
             return result
         }
     }

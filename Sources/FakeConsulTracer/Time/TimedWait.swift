@@ -41,9 +41,10 @@ struct TimedWait {
     }
 
     func begin(in thread: Tracee) throws -> SystemCall.Action {
-        let clock = thread.tracer.clock
+        let clock = thread.clock
         let deadline: Instant
         var remainder = remainder
+        var followsWallClock = false
 
         switch timeout(in: thread) {
         case .none:
@@ -56,12 +57,14 @@ struct TimedWait {
             guard let origin = clock.origin(of: id) else { return .proceed }
             deadline = clock.deadline(at: origin + (try thread.duration(format, at: thread[argument])))
             remainder = nil
+            followsWallClock = SharedClock.isWallClock(id)
         }
 
         let call = PendingCall(
             number: kind == .sleep || kind == .clockSleep ? SYS_pause : nil,
             arguments: [argument: format == .milliseconds ? -1 : 0],
             deadline: deadline,
+            followsWallClock: followsWallClock,
             error: error,
             restart: kind == .messageQueue || kind == .futexVector ? .withRestartFlag : .withoutHandler
         ) { result in
@@ -81,7 +84,7 @@ struct TimedWait {
         case .plain, .select, .sleep:
             return .relative
         case .clockSleep:
-            guard thread.tracer.clock.origin(of: thread.int(0)) != nil else { return .none }
+            guard thread.clock.origin(of: thread.int(0)) != nil else { return .none }
             return thread.int(1) & TIMER_ABSTIME == 0 ? .relative : .absolute(thread.int(0))
         case .futexVector:
             return .absolute(thread.int(4))

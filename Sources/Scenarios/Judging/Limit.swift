@@ -27,6 +27,8 @@ package struct Limit: Sendable, Equatable {
         case noticed(String, Inputs = [], Gap.Results = [])
         /// It can only make a program fail. A failure is inconclusive, unless the series had worked at a later step.
         case obstacle
+        /// No run can notice it, although it can make a verdict wrong. This is what a user can do about it.
+        case unnoticed(cure: String)
         /// It can't make a verdict wrong, for this reason.
         case harmless(String)
     }
@@ -71,7 +73,7 @@ package struct LimitEncounter: Sendable {
         period = time.map { $0...$0 }
     }
 
-    var text: String { "\(detail) \(limit.mention)" }
+    package var text: String { "\(detail) \(limit.mention)" }
 }
 
 extension [LimitEncounter] {
@@ -123,9 +125,14 @@ extension Limit {
         )
     )
     static let clocksAndDisks = Limit(
-        "clocks and disks of programs",
-        "`skew_clock`, `fill_disk` and `slow_disk` only affect an agent, and not the programs on its machine.",
+        "clock rates and slow disks",
+        "`slow_disk` and the `rate` of `skew_clock` only affect an agent, and not the programs on its machine.",
         .rejected(cure: "Select only the agent, with `agent:NAME`")
+    )
+    static let machinesInRealTime = Limit(
+        "clocks and disks in real time",
+        "In real time, `fill_disk` and `skew_clock` only affect an agent, and not the programs on its machine.",
+        .rejected(cure: "Use virtual time, or select only the agent, with `agent:NAME`")
     )
     static let sharedMachines = Limit(
         "instances on a program's machine",
@@ -181,6 +188,24 @@ extension Limit {
         "After `new_address`, `$HOST` is still the old address, also in templates and services.",
         .obstacle
     )
+    package static let diskSize = Limit(
+        "size of a disk",
+        "A machine keeps its changes in memory, and has 1 GiB for them. Changing one of your files counts with the "
+            + "file's whole size.",
+        .obstacle
+    )
+    package static let readOnlyFiles = Limit(
+        "files without an overlay",
+        "A folder is read-only if Linux can't put an overlay on it. Unless you are root, that applies to the files "
+            + "directly in a folder that has a mount below it, and to those of another user or group.",
+        .obstacle
+    )
+    package static let renamedFolders = Limit(
+        "renamed folders",
+        "Unless you are root, a program can't rename a folder that the machine has started with. It gets the same error "
+            + "as for two file systems, which `mv` can handle.",
+        .obstacle
+    )
     static let slowStartsInRealTime = Limit(
         "slow starts in real time",
         "In real time, a program takes its real time to start, whatever its `starts_in` says.",
@@ -221,7 +246,8 @@ extension Limit {
     )
     static let skippedCheck = Limit(
         "health checks that don't run",
-        "In virtual time, script, UDP and TLS checks keep their status. Docker checks always fail.",
+        "In virtual time, UDP and TLS checks keep their status. So do script checks, unless the scenario starts a "
+            + "program or a command. Docker checks always fail.",
         .noticed("Every expectation that depends on health checks is inconclusive", .healthChecks, .all)
     )
     static let unknownTarget = Limit(
@@ -290,32 +316,47 @@ extension Limit {
         "The default `duration` allows at most five minutes for a session or a check to expire.",
         .noticed("A warning says if one needs longer")
     )
-    package static let realProcessIDs = Limit(
-        "real process IDs",
-        "Process IDs and memory addresses only follow the seed if the system permits a PID namespace, and if no other run "
-            + "has a file with those IDs outside `$TMPDIR`.",
+    package static let sharedProcesses = Limit(
+        "shared processes",
+        "Where the system forbids namespaces, programs see the processes and the network interfaces of your computer. "
+            + "Their process IDs and memory addresses then don't follow the seed.",
         .noticed("A warning says that a seed may not repeat")
     )
-    package static let sharedFiles = Limit(
-        "shared files",
-        "All machines and all runs share your file system. In virtual time, the run notices a file that a program writes, "
-            + "and that a program on another machine reads or locks, unless it is in a folder such as `.cache`. If the "
-            + "scenario has a receiver, the run also notices a file outside `$TMPDIR` that a program or a watch's script "
-            + "writes, and also reads or looks up, unless it is in a compiler's cache.",
-        .noticed("Every expectation that depends on programs is inconclusive", .programs, .all)
+    package static let sharedDisk = Limit(
+        "shared disk",
+        "In real time, and where the system forbids namespaces, all machines and all runs share your disk. Only "
+            + "`$TMPDIR` is a replica's own, and a restart of its machine loses no files.",
+        .noticed("In virtual time, a warning names the first file that a program changes outside `$TMPDIR`")
     )
-    package static let filesOfMonitors = Limit(
-        "other files of a monitor",
-        "The run can't tell whether a monitor's log, folder or other file outside `$TMPDIR` affects a later run, for "
-            + "example because the monitor lists its folder.",
-        .noticed("A warning names the file")
-    )
-    package static let leftoverFiles = Limit(
-        "leftover files",
-        "A file that an earlier command has left outside `$TMPDIR` can silence a monitor, and looks like part of its "
-            + "configuration.",
-        .noticed("If a page is missing, the report names a recent file that the monitor first used in that period")
-    )
+}
+
+// MARK: Unnoticed
+
+extension Limit {
+    private static let unnoticed = [
+        Limit(
+            "unsynced writes",
+            "A machine that loses power keeps the writes that its programs have not synced. A real machine can lose "
+                + "them, so a program that forgets `fsync` passes here.",
+            .unnoticed(cure: "Test that with a real power loss, or with a file system that drops such writes")
+        ),
+        Limit(
+            "lists of sockets and processes",
+            "`ss`, `netstat` and `/proc/net` don't show the simulated sockets, and `ps` shows wrong start times.",
+            .unnoticed(cure: "Connect to a port to test it, and take a process's age from a file that it writes")
+        ),
+        Limit(
+            "hard links",
+            "If a program changes one of your files that has several hard links, its other names keep the old content.",
+            .unnoticed(cure: "Let the program create the links")
+        ),
+        Limit(
+            "short computations",
+            "The run doesn't notice less than a second of CPU time. A faster computer can therefore lose the warning "
+                + "that a program has computed, and a result that was inconclusive can pass there.",
+            .unnoticed(cure: "Give each program that starts slowly its `starts_in`")
+        ),
+    ]
 }
 
 // MARK: Harmless
@@ -345,11 +386,6 @@ extension Limit {
             "random network faults in real time",
             "In real time, the network faults of `random_faults` only affect Consul's traffic.",
             .harmless("A firewall can cause such a fault too, and the file has not asked for a certain one")
-        ),
-        Limit(
-            "crashes lose no files",
-            "The files of a crashed machine keep the writes that were not synced.",
-            .harmless("That is one of the outcomes of a real crash")
         ),
         Limit(
             "bandwidth",
@@ -383,13 +419,13 @@ extension Limit {
     ]
 
     private static let others: [Limit] = [
-        linksInRealTime, namesInRealTime, dateInRealTime, pagesInRealTime, clocksAndDisks, sharedMachines,
-        servicesInConfig, agentSecurity, forwarding, refusedCall, outsideServer, outsideCall, processesInRealTime,
-        newAddress, slowStartsInRealTime, otherUser, startWithoutPort, computing, computingInService, flood,
-        skippedCheck, unknownTarget, watchHandlers, uncountedRequests, overload, capacity, busyProgram, metrics,
-        controlRuns, latePages, longTTLs, realProcessIDs, sharedFiles, filesOfMonitors, leftoverFiles,
-        settings,
+        linksInRealTime, namesInRealTime, dateInRealTime, pagesInRealTime, clocksAndDisks, machinesInRealTime,
+        sharedMachines, servicesInConfig, agentSecurity, forwarding, refusedCall, outsideServer, outsideCall,
+        processesInRealTime, newAddress, diskSize, readOnlyFiles, renamedFolders, slowStartsInRealTime, otherUser,
+        startWithoutPort, computing, computingInService, flood, skippedCheck, unknownTarget, watchHandlers,
+        uncountedRequests, overload,
+        capacity, busyProgram, metrics, controlRuns, latePages, longTTLs, sharedProcesses, sharedDisk, settings,
     ]
 
-    static let all: [Limit] = others + harmless
+    static let all: [Limit] = others + unnoticed + harmless
 }

@@ -35,7 +35,9 @@ public enum Action: Sendable {
     /// Advances the clock.
     case advance(Duration)
     /// Runs a command with `sh -c`, which must exit with status 0. Only `fake-consul scenario run` can do that.
-    case run(String)
+    ///
+    /// With `on`, it runs on the machine of each selected agent or replica.
+    case run(String, on: AgentSelector? = nil)
     /// Sends a signal to the main process of replicas. Only a file can declare their program.
     case signal(Signal, to: AgentSelector)
 
@@ -145,10 +147,11 @@ extension Action: CodecRepresentable {
             "run",
             "Runs a command, which must succeed",
             .text("run", "The shell command."),
-            make: { .run($0) }
+            Field.optional(.selector("on", "The replicas or agents on whose machines it runs.")),
+            make: { .run($0, on: $1) }
         ) {
-            if case .run(let command) = $0 {
-                command
+            if case .run(let command, let machines) = $0 {
+                (command, machines)
             } else {
                 nil
             }
@@ -350,6 +353,8 @@ extension Action {
         default: false
         }
     }
+
+    var isCommand: Bool { if case .run = self { true } else { false } }
 
     /// True if it only lets time pass.
     var isWait: Bool { if case .advance = self { true } else { false } }

@@ -35,7 +35,6 @@ package struct Probe: Sendable {
     var readsURL: Bool { if case .url = source { true } else { false } }
 
     /// True if all runs have the same file, so that they must not overlap.
-    var readsSharedFile: Bool { if case .file(let path) = source { !path.contains("TMPDIR") } else { false } }
 }
 
 extension Probe: CodecRepresentable {

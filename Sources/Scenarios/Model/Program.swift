@@ -164,7 +164,7 @@ extension Program: CodecRepresentable {
 
 extension Field<[String]> {
     /// A text, or a list of texts.
-    fileprivate static func oneOrMore(_ name: String, _ summary: String) -> Self {
+    static func oneOrMore(_ name: String, _ summary: String) -> Self {
         Field<JSONValue>.value(name, else: .array([]), summary).converted { json in
             let values = if case .array(let elements) = json { elements } else { [json] }
             guard !values.contains(where: \.text.isEmpty) else {
@@ -231,7 +231,7 @@ extension Scenario {
 
     /// True if the scenario starts processes, and therefore needs a `ProgramHost`.
     package var startsProcesses: Bool {
-        !programs.isEmpty || hasWatchScripts || actions.contains { if case .run = $0.action { true } else { false } }
+        !programs.isEmpty || hasWatchScripts || actions.contains(where: \.action.isCommand)
     }
 
     /// Returns the indexes of a program's replicas, or that of a single replica; nil for any other name.

@@ -74,7 +74,9 @@ public struct Scenario: Sendable {
     package var programs: [Program] = []
     var probes: [Probe] = []
     /// The folder in which commands run. It is absolute once a file with commands or rules has been parsed.
-    var directory = ""
+    package var directory = ""
+    /// The folders that all machines share with the user, relative to `directory`.
+    var sharedFolders: [String] = []
     package var source = Source()
 
     /// Creates a scenario.
@@ -146,6 +148,7 @@ extension Scenario: CodecRepresentable {
                 "The time within which the cluster must converge after all faults are healed."
             ),
             Field<String>.text("directory", else: "", "The folder in which commands run. Default: that of the file."),
+            Field<[String]>.oneOrMore("shared_folders", "The folders that all machines share, and that stay."),
             Field.list("given", upTo: 1_000, "Setup actions, in order."),
             Field<[Program]>.list("program", upTo: Program.maxReplicas, "Your own programs."),
             Field<[Probe]>.list("probe", upTo: 100, "The probes that read their state."),
@@ -170,6 +173,7 @@ extension Scenario: CodecRepresentable {
                 duration,
                 convergenceTimeout,
                 directory,
+                sharedFolders,
                 given,
                 programs,
                 probes,
@@ -206,6 +210,7 @@ extension Scenario: CodecRepresentable {
                 }
 
                 scenario.directory = directory
+                scenario.sharedFolders = sharedFolders
                 scenario.given = given
                 scenario.programs = programs
                 scenario.probes = probes
@@ -233,6 +238,7 @@ extension Scenario: CodecRepresentable {
                 $0.duration,
                 $0.convergenceTimeout,
                 $0.directory,
+                $0.sharedFolders,
                 $0.given,
                 $0.programs,
                 $0.probes,

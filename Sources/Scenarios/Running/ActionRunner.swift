@@ -101,8 +101,8 @@ final class ActionRunner {
             done(nil)
         case .advance(let time):
             run.after(time) { done(nil) }
-        case .run(let command):
-            runCommand(command, of: step, done)
+        case .run(let command, let machines):
+            runCommand(command, on: machines, of: step, done)
         case .signal(let signal, let target):
             let names = (try? testbed.targets(of: .pause(target))) ?? []
             let replicas = (run.programs?.replicas ?? []).filter { names.contains($0.name) && $0.hasProcess }
@@ -123,7 +123,8 @@ final class ActionRunner {
     }
 
     /// A command that fails in a step fails the run. In the setup, or if it can't start, it aborts it.
-    private func runCommand(_ command: String, of step: Int?, _ done: @escaping Completion) {
+    private func runCommand(_ command: String, on machines: AgentSelector?, of step: Int?, _ done: @escaping Completion)
+    {
         let finish = run.ifAlive { [self] (status: Int32, output: String) in
             guard status != 0 else { return done(nil) }
 
@@ -139,10 +140,14 @@ final class ActionRunner {
 
         guard let programs = run.programs else { return done("only `fake-consul scenario run` can run commands") }
 
-        runningCommands += 1
-        programs.runScript(run.scenario.script(for: command)) { [self] status, output in
-            runningCommands -= 1
-            finish((status, output))
+        do {
+            try programs.runCommand(command, on: machines) { [self] status, output in
+                runningCommands -= 1
+                finish((status, output))
+            }
+            runningCommands += 1
+        } catch {
+            done(error.reason)
         }
     }
 

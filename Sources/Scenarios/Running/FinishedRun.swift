@@ -33,6 +33,8 @@ package struct FinishedRun: Sendable {
     private(set) var warnings: [String]
     /// Further warnings, unless the reason of a verdict already has them.
     var remarks: [String]
+    /// The remarks on connections that a machine has refused. They only help to explain a run that has not passed.
+    var closedPorts: [String] = []
     /// True if a step never ran, or a load never started.
     let isIncomplete: Bool
     let hasJournalOverflowed: Bool

@@ -93,6 +93,12 @@ extension ResolvedScenario {
             try at("\(path).\(fault.kind)") { () throws(FakeConsulError) in try validator.check(fault) }
         case .request(_, _, let to?, _):
             try at(path + ".to") { () throws(FakeConsulError) in try validator.check(to) }
+        case .run(_, let machines?):
+            guard !path.hasPrefix("given") else {
+                let cure = #"for one machine, use a step with at = "0s""#
+                throw FakeConsulError("a given command prepares all machines; " + cure, field: path + ".on")
+            }
+            try at(path + ".on") { () throws(FakeConsulError) in try validator.check(machines: machines) }
         default:
             break
         }
@@ -106,7 +112,7 @@ extension ResolvedScenario {
             + actions.map { action in
                 switch action {
                 case .request(let line, let body, _, _): line + body
-                case .run(let command): command
+                case .run(let command, _): command
                 default: ""
                 }
             }

@@ -36,7 +36,7 @@ extension ResolvedScenario {
                 throw Limit.linksInRealTime.error(problem, field: field)
             }
             if let agent = validator.machines(withClockOrDiskOf: fault).first(where: agents.contains) {
-                throw Limit.clocksAndDisks.error("this fault would not affect \(name(at: agent))", field: field)
+                try Self.checkClockOrDisk(fault, of: name(at: agent), isVirtual: isVirtual, field: field)
             }
 
             let affected = validator.machines(withLinksAffectedBy: fault)
@@ -46,6 +46,23 @@ extension ResolvedScenario {
                     "\(names[replica]) shares its machine with instances, so this fault would not separate them"
                 throw Limit.sharedMachines.error(problem, field: field)
             }
+        }
+    }
+
+    private static func checkClockOrDisk(
+        _ fault: Fault,
+        of replica: String,
+        isVirtual: Bool,
+        field: String
+    ) throws(FakeConsulError) {
+        switch fault {
+        case .fillDisk, .skewClock(_, _, rate: 1):
+            guard !isVirtual else { return }
+            throw Limit.machinesInRealTime.error("in real time, this fault would not affect \(replica)", field: field)
+        case .skewClock:
+            throw Limit.clocksAndDisks.error("rate would not affect \(replica)", field: field)
+        default:
+            throw Limit.clocksAndDisks.error("this fault would not affect \(replica)", field: field)
         }
     }
 
@@ -67,7 +84,7 @@ extension ResolvedScenario {
             let parts = program.templates + program.variables + [program.command]
             commands.append(("program[\(index)]", parts.joined(separator: " ")))
         }
-        for case (let path, .run(let command)) in actionsWithPaths {
+        for case (let path, .run(let command, _)) in actionsWithPaths {
             commands.append((path, command))
         }
 

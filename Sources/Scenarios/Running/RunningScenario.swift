@@ -157,6 +157,12 @@ package final class RunningScenario {
     // MARK: Starting
 
     private func prepare(_ index: Int) {
+        if let error = programs?.setupError {
+            return testbed.after(.zero) { [self] in abort(because: error) }
+        }
+        if !scenario.given[index...].contains(where: \.action.isCommand) {
+            programs?.context.host.disks.isBuildingImage = false
+        }
         guard index < scenario.given.count else { return startLoads() }
 
         let given = scenario.given[index]

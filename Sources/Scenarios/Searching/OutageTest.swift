@@ -164,11 +164,9 @@ extension Outage {
 
 extension ScenarioRun {
     fileprivate var withoutUnrepeatableFailure: ScenarioRun {
-        let text =
-            "a page was missing, but came in time in a second run with the same seed; check that the monitor keeps "
-            + "all its files in $TMPDIR"
+        let text = "a page was missing, but came in time in a second run with the same seed"
         var run = self
-        run.checks[0].apply([Gap(.failure, LimitEncounter(.sharedFiles, text))])
+        run.checks[0].apply([Gap(.failure, text + "; check whether the runs share one of the monitor's files")])
         return run
     }
 }

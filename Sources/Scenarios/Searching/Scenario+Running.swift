@@ -120,20 +120,9 @@ extension Scenario {
         finish: @escaping (ScenarioRun) -> Void,
         done: @escaping () -> Void
     ) throws -> RunningScenario {
-        let folders = try makeFolders()
-        var context = ProgramSet.Context(host: host, variables: [], folders: folders.map(\.path)) {
-            folders.forEach { $0.remove() }
-            done()
-        }
-        context.notify = notify
-
-        do {
-            return try start(settings ?? RunSettings(seed: host.testbed.seed), with: context) {
-                finish(ScenarioRun(withoutControlRuns: $0))
-            }
-        } catch {
-            folders.forEach { $0.remove() }
-            throw error
+        let context = ProgramSet.Context(host: host, done: done, notify: notify)
+        return try start(settings ?? RunSettings(seed: host.testbed.seed), with: context) {
+            finish(ScenarioRun(withoutControlRuns: $0))
         }
     }
 
@@ -145,11 +134,6 @@ extension Scenario {
             )
         }
         return FaultLog(testbed, settings)
-    }
-
-    /// Returns the folders for `ProgramSet.Context`.
-    func makeFolders() throws -> [TemporaryFolder] {
-        try (0...replicaNames.count).map { _ in try TemporaryFolder(modeForRoot: 0o1777) }
     }
 
     /// Throws if the scenario needs a `ScenarioRunner` of the command.

@@ -76,6 +76,7 @@ public struct ScenarioRun: Sendable {
     package var settings: RunSettings { RunSettings(record.faults.schedule) }
 
     private static let maxChains = 8
+    private static let maxClosedPorts = 5
 
     /// Judges a run.
     init(_ run: FinishedRun) {
@@ -84,7 +85,8 @@ public struct ScenarioRun: Sendable {
 
         warnings = (checks.flatMap(\.warnings) + run.warnings).unique
         let reasons = allChecks.map(\.verdict.reason) + [problem?.reason ?? ""]
-        for remark in run.remarks where !(warnings + reasons).contains(where: { $0.contains(remark) }) {
+        let remarks = run.remarks + (passed ? [] : run.closedPorts.prefix(Self.maxClosedPorts))
+        for remark in remarks where !(warnings + reasons).contains(where: { $0.contains(remark) }) {
             warnings.append(remark)
         }
 

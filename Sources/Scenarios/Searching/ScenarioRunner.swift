@@ -8,21 +8,12 @@ package final class ScenarioRunner: Sendable {
     package struct Engine: Sendable {
         let isVirtual: Bool
         let jobs: Int
-        let variables: [String]
         let driver: @Sendable (Scenario) -> ProgramDriver
 
-        /// - Parameters:
-        ///   - jobs: the number of runs that can be performed at a time.
-        ///   - variables: further environment variables of all commands, as `NAME=value`.
-        package init(
-            isVirtual: Bool,
-            jobs: Int,
-            variables: [String],
-            driver: @escaping @Sendable (Scenario) -> ProgramDriver
-        ) {
+        /// - Parameter jobs: the number of runs that can be performed at a time.
+        package init(isVirtual: Bool, jobs: Int, driver: @escaping @Sendable (Scenario) -> ProgramDriver) {
             self.isVirtual = isVirtual
             self.jobs = jobs
-            self.variables = variables
             self.driver = driver
         }
     }
@@ -83,21 +74,19 @@ package final class ScenarioRunner: Sendable {
             return try scenario.runOnce(settings, isCancelled: isCancelled)
         }
 
-        let count = scenario.probes.contains(where: \.readsSharedFile) ? engine.jobs : 1
-        var jobs: [Int] = []
+        var job = 0
         freeJobs.wait(on: jobEnded) { free in
-            guard free.count >= count else { return false }
-            jobs = free.suffix(count)
-            free.removeLast(count)
+            guard let last = free.popLast() else { return false }
+            job = last
             return true
         }
         defer {
-            freeJobs { $0 += jobs }
+            freeJobs { [job] in $0.append(job) }
             jobEnded.broadcast()
         }
 
         // A tracer binds its thread to one CPU.
-        let results = Threads.map([jobs[0]]) { [self] job in
+        let results = Threads.map([job]) { [self] job in
             Result { try run(scenario, settings, on: engine, as: job) }
         }
         return try results[0].mapError(Self.error).get()
@@ -119,17 +108,9 @@ package final class ScenarioRunner: Sendable {
 
         let driver = engine.driver(scenario)
         while true {
-            let folders = try scenario.makeFolders()
-            defer { folders.forEach { $0.remove() } }
-
             var result: Result<FinishedRun, any Error>?
             let remarks = try driver(job, settings.schedule.seed) { [self] host, done in
-                let context = ProgramSet.Context(
-                    host: host,
-                    variables: engine.variables,
-                    folders: folders.map(\.path),
-                    done: done
-                )
+                let context = ProgramSet.Context(host: host, done: done)
                 do {
                     let running = try scenario.start(settings, with: context) { result = .success($0) }
                     return { [self] in running.abort(because: isCancelled() ? Self.interruption : $0 ?? "") }
@@ -142,7 +123,8 @@ package final class ScenarioRunner: Sendable {
             guard !remarks.needsRepetition || isCancelled() else { continue }
             guard var run = try result?.get() else { throw FakeConsulError(remarks.gaps.joined(separator: "; ")) }
 
-            run.remarks += remarks.gaps + remarks.notes
+            run.remarks += remarks.gaps + remarks.notes.filter { !remarks.closedPorts.contains($0) }
+            run.closedPorts = remarks.closedPorts
             return run
         }
     }

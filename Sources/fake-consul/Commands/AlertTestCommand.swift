@@ -125,7 +125,6 @@ struct AlertTestCommand {
         let runtime = ProgramRuntime()
         let certificates =
             monitor.startsProcesses ? try ProgramCertificates(for: cluster, hosts: monitor.receiverHosts) : nil
-        defer { certificates?.folder.remove() }
 
         let runner = ScenarioRunner(
             runtime.scenarioEngine(inVirtualTimeWith: certificates),

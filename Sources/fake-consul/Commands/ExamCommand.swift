@@ -133,14 +133,15 @@ private enum ExamRunner {
         return text
     }
 
-    private static func stateSource(_ text: String) throws -> Replica.StateSource? {
+    private static func stateSource(_ text: String, isVirtual: Bool) throws -> Replica.StateSource? {
         guard !text.isEmpty else { return nil }
         guard !text.contains(" ") else { return .command(text) }
 
         if text.contains("://") || text.hasPrefix("localhost:") {
             return .url(try url(text, of: "state"))
         }
-        if text.hasPrefix("$TMPDIR/") || text.hasPrefix("${TMPDIR}/") {
+        let isOnOwnDisk = isVirtual && text.hasPrefix("/") && access(text, X_OK) != 0
+        if isOnOwnDisk || text.hasPrefix("$TMPDIR/") || text.hasPrefix("${TMPDIR}/") {
             return .file(text)
         }
         guard text.contains("$") || !text.contains(where: "/.".contains) || access(text, X_OK) == 0 else {
@@ -175,7 +176,7 @@ private enum ExamRunner {
         }
 
         exam.setupCommand = call.values["setup"] ?? ""
-        exam.state = try call.values["state"].flatMap(stateSource)
+        exam.state = try call.values["state"].flatMap { [exam] in try stateSource($0, isVirtual: exam.isVirtual) }
         exam.trafficURL = try call.values["traffic"].map { try url($0, of: "traffic") }
         exam.claim = call.values["claim"]
         guard exam.claim == nil || exam.state != nil && exam.claim != "" else {
@@ -240,23 +241,21 @@ private enum ExamRunner {
     ) throws -> (ExamReport, Int32?) {
         let cluster = exam.addingMachines(to: try options.applied(to: exam.cluster))
         let hasUsualPorts = exam.isVirtual || exam.jobs == 1
-        let certificates =
-            hasUsualPorts ? try ProgramCertificates(for: options) : nil
-        defer { certificates?.folder.remove() }
+        let certificates = hasUsualPorts ? try ProgramCertificates(for: options) : nil
+        let userDisk = UserDisk()
+        defer { userDisk.removeFolders() }
 
         var exam = exam
-        exam.variables = certificates?.variables ?? []
         let runtime = ProgramRuntime()
-        let maxBusyTime = max(.seconds(2), exam.warmUpTime * 2)
-        let driver =
-            exam.isVirtual
-            ? runtime.virtualTimeDriver(
-                for: cluster,
-                tls: certificates?.material,
-                processIDs: .real(reason: nil),
-                maxBusyTime: maxBusyTime
-            )
-            : runtime.realTimeDriver(for: cluster, jobs: exam.jobs, certificates: certificates)
+        let driver: ProgramDriver
+        if exam.isVirtual {
+            let maxBusyTime = max(.seconds(2), exam.warmUpTime * 2)
+            driver = runtime.virtualTimeDriver(for: cluster, certificates: certificates, maxBusyTime: maxBusyTime)
+        } else {
+            exam.variables = try certificates?.installAuthority(on: userDisk) ?? []
+            let certificate = try certificates?.installForAgent(on: userDisk)
+            driver = runtime.realTimeDriver(for: cluster, jobs: exam.jobs, certificate: certificate)
+        }
 
         let saver = try call.values["save"].map { folder in
             guard exam.isVirtual else { throw CommandError("-save: requires virtual time") }

@@ -6,15 +6,10 @@ import Scenarios
 
 /// A new CA for one command, and a certificate for the HTTPS port of each program's own agent.
 struct ProgramCertificates {
-    let folder: TemporaryFolder
     private(set) var material = TLSMaterial()
 
-    var files: (authority: String, certificate: String, key: String) {
-        (folder.path + "/ca.pem", folder.path + "/agent.pem", folder.path + "/agent-key.pem")
-    }
-
-    /// The variables with which programs trust the CA.
-    let variables: [String]
+    private let agent: LoopbackCertificates
+    private let hasOutsideHosts: Bool
 
     /// Go, OpenSSL, curl, Python's requests and Node each read one of these.
     private static let trustVariables = [
@@ -26,18 +21,34 @@ struct ProgramCertificates {
         let datacenter = cluster.settings["datacenter"]?.text ?? "dc1"
         // They are valid in real time, and for any start of a scenario.
         let now = Scenario.startTimes.lowerBound
-        let agent = try LoopbackCertificates(datacenters: [datacenter], hosts: hosts, now: now, days: 36_500)
+        agent = try LoopbackCertificates(datacenters: [datacenter], hosts: hosts, now: now, days: 36_500)
+        hasOutsideHosts = !hosts.isEmpty
         material.chain = [PEMBlock.first(in: agent.certificate)?.bytes ?? []]
         material.key = PEMBlock.first(in: agent.key)?.bytes ?? []
+    }
 
-        folder = try TemporaryFolder(modeForRoot: 0o755)
-        let (authority, wgetSettings) = (folder.path + "/ca.pem", folder.path + "/wgetrc")
-        // With GnuTLS, wget reads none of those variables.
-        let ofHosts = Self.trustVariables.map { "\($0)=\(authority)" } + ["SYSTEM_WGETRC=" + wgetSettings]
-        variables = ["CONSUL_CACERT=" + authority] + (hosts.isEmpty ? [] : ofHosts)
-        try Files.replace(wgetSettings, with: Array("ca_certificate = \(authority)\n".utf8), syncs: false, mode: 0o644)
-        try Files.replace(files.authority, with: Array(agent.authority.utf8), syncs: false, mode: 0o644)
-        try Files.replace(files.certificate, with: Array(agent.certificate.utf8), syncs: false, mode: 0o644)
-        try Files.replace(files.key, with: Array(agent.key.utf8), syncs: false, mode: 0o600)
+    /// Writes the CA's certificate, and returns the variables with which programs trust it.
+    @Sendable func installAuthority(on disks: any MachineDisks) throws -> [String] {
+        let folder = try disks.makeCommonFolder()
+        let authority = folder.path + "/ca.pem"
+        try write(agent.authority, to: folder.ourPath + "/ca.pem", mode: 0o644)
+        guard hasOutsideHosts else { return ["CONSUL_CACERT=" + authority] }
+
+        // With GnuTLS, wget reads none of the variables.
+        try write("ca_certificate = \(authority)\n", to: folder.ourPath + "/wgetrc", mode: 0o644)
+        let names = ["CONSUL_CACERT"] + Self.trustVariables
+        return names.map { "\($0)=\(authority)" } + ["SYSTEM_WGETRC=\(folder.path)/wgetrc"]
+    }
+
+    /// Writes the files that an agent in real time needs, and returns their paths.
+    func installForAgent(on disk: UserDisk) throws -> (file: String, key: String) {
+        let folder = try disk.makeCommonFolder().path
+        try write(agent.certificate, to: folder + "/agent.pem", mode: 0o644)
+        try write(agent.key, to: folder + "/agent-key.pem", mode: 0o600)
+        return (folder + "/agent.pem", folder + "/agent-key.pem")
+    }
+
+    private func write(_ text: String, to path: String, mode: mode_t) throws {
+        try Files.replace(path, with: Array(text.utf8), syncs: false, mode: mode)
     }
 }

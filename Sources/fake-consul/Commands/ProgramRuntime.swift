@@ -7,7 +7,6 @@ import Scenarios
 /// The parts with which both `exam` and `scenario run` run programs: the choice of a clock, a driver, and Ctrl-C.
 final class ProgramRuntime: Sendable {
     private let signal = Locked<Int32?>(nil)
-    private let sharedFiles = SharedFiles()
 
     /// The signal that has interrupted the work.
     var interruption: Int32? { signal { $0 } }
@@ -75,20 +74,18 @@ final class ProgramRuntime: Sendable {
     func scenarioEngine(inVirtualTimeWith certificates: ProgramCertificates?) -> ScenarioRunner.Engine {
         guard let certificates else {
             // The runs share the machine's ports.
-            return .init(isVirtual: false, jobs: 1, variables: []) {
-                self.realTimeDriver(for: $0, jobs: 1, certificates: nil)
-            }
+            return .init(isVirtual: false, jobs: 1) { self.realTimeDriver(for: $0, jobs: 1, certificate: nil) }
         }
-        return .init(isVirtual: true, jobs: TracedRun.processors, variables: certificates.variables) {
-            [material = certificates.material] in self.virtualTimeDriver(for: $0, tls: material, processIDs: .seeded)
+        return .init(isVirtual: true, jobs: TracedRun.processors) {
+            self.virtualTimeDriver(for: $0, certificates: certificates)
         }
     }
 
-    func realTimeDriver(for cluster: Scenario, jobs: Int, certificates: ProgramCertificates?) -> ProgramDriver {
+    func realTimeDriver(for cluster: Scenario, jobs: Int, certificate: (file: String, key: String)?) -> ProgramDriver {
         let driver = RealTimeDriver(
             cluster,
             jobs: jobs,
-            certificate: certificates.map { ($0.files.certificate, $0.files.key) },
+            certificate: certificate,
             detectsOverload: Environment["FAKE_CONSUL_IGNORE_OVERLOAD"] == nil,
             isCancelled: isCancelled
         )
@@ -98,19 +95,18 @@ final class ProgramRuntime: Sendable {
     /// - Parameter maxBusyTime: nil for the default of `TracedRun`.
     func virtualTimeDriver(
         for cluster: Scenario,
-        tls: TLSMaterial?,
-        processIDs: TracedRun.ProcessIDs,
+        certificates: ProgramCertificates?,
         maxBusyTime: Duration? = nil
     ) -> ProgramDriver {
-        let processIDs = Locked(processIDs)
-        return { [self] job, seed, begin in
+        { [self] job, seed, begin in
             var run = TracedRun()
-            run.processIDs = processIDs { $0 }
-            run.onNeedForRealProcessIDs = { reason in processIDs { $0 = .real(reason: reason) } }
             run.processor = job
+            run.directory = cluster.directory
             run.maxBusyTime = maxBusyTime ?? run.maxBusyTime
-            run.tls = tls ?? run.tls
-            run.sharedFiles = sharedFiles
+            if let certificates {
+                run.tls = certificates.material
+                run.installFiles = certificates.installAuthority
+            }
             run.logPath = Environment["FAKE_CONSUL_TRACER_LOG"]
             run.isCancelled = isCancelled
 

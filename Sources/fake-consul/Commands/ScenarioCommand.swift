@@ -48,7 +48,6 @@ struct ScenarioCommand: Sendable {
         }
         let certificates =
             isVirtual ? try ProgramCertificates(for: cluster, hosts: scenarios.flatMap(\.receiverHosts)) : nil
-        defer { certificates?.folder.remove() }
 
         let runtime = ProgramRuntime()
         let engine = runtime.scenarioEngine(inVirtualTimeWith: certificates)

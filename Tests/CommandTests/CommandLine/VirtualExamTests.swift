@@ -60,8 +60,9 @@ struct VirtualExamTests {
     @Test func noProcessSurvives_whenTheExamIsKilled() async throws {
         // The reader ends when the last process that has the pipe is gone.
         let script = """
-            mkfifo pipe; cat pipe &
-            "$0" exam -- sh -c 'exec > pipe; setsid tail -f /dev/null & sleep 1; echo started; kill -9 $PPID; wait'
+            mkfifo pipe; { read line; kill -9 $(cat id); echo $line; cat > /dev/null; } < pipe &
+            program='setsid tail -f /dev/null & sleep 1; echo started >&3; while :; do :; done'
+            sh -c 'echo $$ > id; exec "$0" exam -- sh -c "$1"' "$0" "$program" 3> pipe > /dev/null
             wait
             """
         let outcome = try await TestProcess(
@@ -75,7 +76,7 @@ struct VirtualExamTests {
     @Test(arguments: [
         ("-limit exits", "must be RULE=DURATION"), ("-claim leader", "that -state shows"),
         ("-only froze", "did you mean frozen"), ("-real-time -only search", "requires virtual time"),
-        ("-state /no/state.json", "each copy's own"), ("-traffic localhost", "must begin with http://"),
+        ("-state no/state.json", "each copy's own"), ("-traffic localhost", "must begin with http://"),
         ("-replicas 0", "must be from 1 to 10"), ("-real-time -save saved", "-save: requires virtual time"),
         ("-save /dev/null", "cannot write to the folder"),
     ])

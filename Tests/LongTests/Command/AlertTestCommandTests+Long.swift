@@ -148,113 +148,33 @@ extension AlertTestCommandTests {
         expect(outcome.output + outcome.errors, contains: text)
     }
 
-    private static let sharingWarning = "Warning: the monitor writes"
-
     @Test(
-        .enabled(if: TestSystem.permitsTracing, "needs Linux on x86-64, with ptrace and seccomp"),
+        .enabled(if: TestSystem.permitsNamespaces, "needs namespaces"),
         .enabled(if: ["curl", "perl"].allSatisfy(TestSystem.hasProgram), "needs curl and perl"),
         arguments: [
-            ("grep -q x seen || { echo x >> seen; $page; }", .inconclusive, "keep it in $TMPDIR"),
-            ("[ -f seen ] || { touch seen; $page; }", .inconclusive, "keep it in $TMPDIR"),
-            ("grep -q x $TMPDIR/seen || { echo x >> $TMPDIR/seen; $page; }", .passed, "PASS"),
-            ("[ -e seen ] || { date > seen; $page; }", .inconclusive, "keep it in $TMPDIR"),
-            ("mkdir -p .cache; cat .cache/seen || { date > .cache/seen; $page; }", .inconclusive, "keep it in $TMPDIR"),
-            ("mkdir -p go-build/0; date > go-build/0/a; cat go-build/0/a; $page", .passed, "PASS"),
-            ("echo x > body; cat body; $page", .inconclusive, "keep it in $TMPDIR"),
-            ("exec 9> lock; flock -n 9; $page", .inconclusive, "keep it in $TMPDIR"),
-            ("mkdir a.lock && { $page; rmdir a.lock; }", .inconclusive, "keep it in $TMPDIR"),
-            ("find seen -mmin -30 | grep -q . || { touch seen; $page; }", .inconclusive, "keep it in $TMPDIR"),
-            ("stat -c %Y seen || { touch seen; $page; }", .inconclusive, "keep it in $TMPDIR"),
-            ("ls seen || { touch seen; $page; }", .inconclusive, "keep it in $TMPDIR"),
-            ("[ -e seen ] || { echo x >> seen; $page; }", .inconclusive, "keep it in $TMPDIR"),
-            (
-                #"perl -e 'open F, "+>>seen"; seek F, 0, 0; exit 1 if <F>; print F 1' && $page"#, .inconclusive,
-                "keep it in $TMPDIR"
-            ),
-            ("grep -q x a.log || { echo x >> a.log; $page; }", .inconclusive, "keep it in $TMPDIR"),
-            (
-                "mkdir -p var; [ -d var ]; [ -e log ]; date >> log; touch alive; cat page.sh; $page", .passed,
-                sharingWarning
-            ),
-            ("mkdir -p logs; [ -e logs/a ]; date >> logs/a; $page", .passed, sharingWarning),
-            ("date > $TMPDIR/new; mv $TMPDIR/new status; $page", .passed, sharingWarning),
-            ("[ -d seen ] || mkdir seen; $page", .passed, sharingWarning),
-            ("ln -sf a seen; $page", .passed, sharingWarning),
-            (
-                "mkdir -p caches; [ -f caches/seen ] || { touch caches/seen; $page; }", .inconclusive,
-                "keep it in $TMPDIR"
-            ),
-            (
-                #"perl -e 'open F, "+>>a.txt"; seek F, 0, 0; exit 1 if <F>; print F 1' && $page"#, .inconclusive,
-                "keep it in $TMPDIR"
-            ),
-            (#"perl -e 'open F, "+>>a.txt"; print F 1'; $page"#, .passed, sharingWarning),
-            ("[ -e a.csv ] || echo time >> a.csv; date >> a.csv; $page", .passed, sharingWarning),
-            ("touch a.log; stat -c %s a.log; $page", .passed, sharingWarning),
-            ("mkdir -p old; date > old/a; find old -type f -mtime +7 -delete; $page", .passed, sharingWarning),
-            ("mkdir -p old; date > old/a; find old -type f -mtime +7 | xargs -r rm; $page", .passed, sharingWarning),
-            ("find . -name seen -mmin -30 | grep -q . || { touch seen; $page; }", .inconclusive, "keep it in $TMPDIR"),
-            ("date >> trace; stat -c %s trace; $page", .passed, sharingWarning),
-            (
-                "m=$TMPDIR/m; [ -e $m ] && exit; t=$(date +%s); date > $m; sleep 5; date >> $m; "
-                    + "[ $(stat -c %W $m) = $t -o $(stat -c %W page.sh) = 0 ] && $page",
-                .passed, "PASS"
-            ),
-            ("date > new; chmod 644 new; mv new status; $page", .passed, sharingWarning),
-            (
-                "m=$TMPDIR/m; touch $m; [ $(($(date +%s) - $(stat -c %Z $m))) = 0 ] && "
-                    + "perl -e 'exit abs(time - (stat $ARGV[0])[10]) > 0' $m && $page",
-                .passed, "PASS"
-            ),
-        ] as [(String, CommandVerdict, String)],
+            "grep -q x seen || { echo x >> seen; $page; }",
+            "grep -q x a.log || { echo x >> a.log; $page; }",
+            "[ -f /var/tmp/seen ] || { touch /var/tmp/seen; $page; }",
+            "grep -q x $TMPDIR/seen || { echo x >> $TMPDIR/seen; $page; }",
+            "mkdir seen 2> /dev/null && $page; true",
+            "find . -name seen -mmin -30 | grep -q . || { touch seen; $page; }",
+            "[ -e m ] && exit; t=$(date +%s); date > m; sleep 5; date >> m; [ $(stat -c %W m) = $t ] && $page",
+            "touch m; [ $(($(date +%s) - $(stat -c %Z m))) = 0 ] && "
+                + "perl -e 'exit abs(time - (stat $ARGV[0])[10]) > 0' m && $page",
+        ],
         [
             #"program "m" { command = "while sleep 10; do curl -s localhost:8500/v1/health/state/any | sh page.sh; done" }"#,
             "",
         ]
     )
-    func monitor_mustNotRememberAnotherRun(script: (String, CommandVerdict, String), program: String) async throws {
+    func monitor_remembersNoOtherRun(script: String, program: String) async throws {
         let start = "page='curl -sd down https://hooks.slack.com/a'; grep -q critical || exit 0; "
-        folder.write(Array((start + script.0).utf8), to: "page.sh")
+        folder.write(Array((start + script).utf8), to: "page.sh")
         let monitor = program.isEmpty ? Self.script : #"receiver "slack" { host = "hooks.slack.com" } "# + program
-        let outcome = try await run("a.hcl -seed 1 -only dead-client,critical-service", monitor: monitor)
-        expectEqual(outcome.verdict, script.1, "\(outcome)")
-        expect(outcome.output, contains: script.2)
-        expectEqual(outcome.output.contains(Self.sharingWarning), script.2 == Self.sharingWarning, "\(outcome)")
-    }
-
-    @Test(.enabled(if: TestSystem.permitsTracing), .enabled(if: TestSystem.hasProgram("curl")))
-    func missingPage_namesAFileFromAnEarlierCommand() async throws {
-        let script =
-            "grep -q critical || exit 0; [ -f seen ] || { touch seen; curl -sd down https://hooks.slack.com/a; }"
-        folder.write(Array(script.utf8), to: "page.sh")
-        for text in ["delete the old file", "/seen, which may be its state from an earlier test"] {
-            expect(try await run("a.hcl -seed 1 -only dead-client", monitor: Self.script).output, contains: text)
-        }
-
-        folder.write(Array("grep -q critical || exit 0; cat a.conf $SSL_CERT_FILE".utf8), to: "page.sh")
-        folder.write([], to: "a.conf")
-        let outcome = try await run("a.hcl -seed 1 -only dead-client", monitor: Self.script)
-        expect(!outcome.output.contains("earlier test"), "\(outcome)")
-    }
-
-    /// The program removes its own file, as a parallel run would.
-    @Test(
-        .enabled(if: TestSystem.permitsTracing),
-        arguments: [("rm new; mv new status", .inconclusive), ("cat other", .failed)] as [(String, CommandVerdict)]
-    )
-    func crash_isInconclusive_ifASharedFileIsMissing(command: String, verdict: CommandVerdict) async throws {
-        let monitor = #"receiver "slack" {} program "m" { command = "sleep 30; date > new; \#(command)" }"#
-        let outcome = try await run("a.hcl -seed 1 -only dead-client", monitor: monitor)
-        expectEqual(outcome.verdict, verdict, "\(outcome)")
-    }
-
-    @Test(.enabled(if: TestSystem.permitsTracing))
-    func fileOfAWatchAndAProgram_needsAnotherCure() async throws {
-        folder.write(Array("cat > checks".utf8), to: "page.sh")
-        let monitor = Self.script + #" program "m" { command = "while sleep 10; do cat checks; done" }"#
-        let outcome = try await run("a.hcl -seed 1 -only dead-client", monitor: monitor)
-        expectEqual(outcome.verdict, .inconclusive, "\(outcome)")
-        expect(outcome.output, contains: "run `consul watch` in the program's command")
+        let outcome = try await run("a.hcl -seed 1 -warm-up 1m -only dead-client,critical-service", monitor: monitor)
+        expectEqual(outcome.verdict, .passed, "\(outcome)")
+        expect(!outcome.output.contains("Warning"), "\(outcome)")
+        expectEqual(try Files.names(in: folder.path), ["a.hcl", "a.yml", "page.sh"])
     }
 
     /// Debian's wget ignores `SSL_CERT_FILE`.
@@ -265,16 +185,15 @@ extension AlertTestCommandTests {
         expectEqual(outcome.verdict, .passed, "\(outcome)")
     }
 
-    /// The run can't see that this monitor remembers its pages, because its marker is a folder.
     @Test(.enabled(if: TestSystem.permitsTracing), .enabled(if: TestSystem.hasProgram("curl")))
     func pageThatOnlyComesInTheSecondRun_isNotLate() async throws {
         let script = """
             grep -q critical || exit 0
-            [ -e seen ] || { touch $TMPDIR/first; mkdir -p seen; }
+            [ -e seen-$HOSTNAME ] || touch $TMPDIR/first seen-$HOSTNAME
             [ -e $TMPDIR/first ] || curl -sd down https://hooks.slack.com/a
             """
         folder.write(Array(script.utf8), to: "page.sh")
-        let outcome = try await run("a.hcl -seed 1 -only dead-client", monitor: Self.script)
+        let outcome = try await run("a.hcl -seed 1 -only dead-client", monitor: Self.script + #" shared_folders = ".""#)
         expectEqual(outcome.verdict, .inconclusive, "\(outcome)")
         expect(outcome.output, contains: "a second run with the same seed")
     }

@@ -45,7 +45,7 @@ struct ScenarioCaseTests {
     }
 
     /// Swift Testing can't skip a single argument, so this test is skipped in place of the cases that lack a program.
-    @Test(.enabled(if: ScenarioCase.missingPrograms.isEmpty, "some cases need a program that is missing"))
+    @Test(.enabled(if: ScenarioCase.missingPrograms.isEmpty, "some cases need namespaces, or a missing program"))
     func cases_areFound() {
         expect(!ScenarioCase.runnablePaths.isEmpty, "\(ScenarioCase.folder) has no cases")
     }
@@ -86,7 +86,9 @@ struct ScenarioCase: Sendable {
         self.header = header
     }
 
-    var unmetNeeds: [String] { values(of: "needs").filter { !TestSystem.hasProgram($0) } }
+    var unmetNeeds: [String] {
+        values(of: "needs").filter { $0 == "namespaces" ? !TestSystem.permitsNamespaces : !TestSystem.hasProgram($0) }
+    }
 
     func values(of key: String) -> [String] {
         header.filter { $0.key == key }.map { $0.value }

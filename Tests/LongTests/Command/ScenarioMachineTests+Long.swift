@@ -54,12 +54,16 @@ extension ScenarioProgramTests {
     // MARK: Processes
 
     @Test func failure_thatASecondRunLacks_isReportedAsSuch() async throws {
-        let text = #"program "app" { command = "sleep 12; mkdir once && exit 1; exec sleep 999" }"#
+        let text = """
+            shared_folders = "."
+            program "app" { command = "sleep 12; mkdir once && exit 1; exec sleep 999" }
+            """
         try await expectRun(text, verdict: .failed, prints: "A second run did not fail.")
     }
 
     @Test func failure_thatOnlyASecondRunHas_isNamed() async throws {
         let text = """
+            shared_folders = "."
             program "app" { command = "sleep 12; mkdir once || exit 1; exec sleep 999" }
             expect { that = "value of color = green" }
             """
@@ -110,60 +114,34 @@ extension ScenarioProgramTests {
     // MARK: Files and users
 
     @Test(
-        .enabled(if: hasPython, "needs Python"),
+        .enabled(if: TestSystem.permitsNamespaces, "needs namespaces"),
         arguments: [
-            ("exec 9>a; flock -n 9", .inconclusive),
-            ("exec 9<a.hcl; flock -n 9", .inconclusive),
-            ("mkdir a.lock", .inconclusive),
-            ("mkdir leader", .inconclusive),
-            ("ln -s me leader", .inconclusive),
-            ("f=/dev/shm/$(basename $PWD); exec 9>$f; flock -n 9; sleep 1; rm -f $f", .inconclusive),
-            ("exec 9>a; /usr/bin/python3 -c 'import fcntl; fcntl.lockf(9, fcntl.LOCK_EX)'", .inconclusive),
-            ("mkdir -p cache-service; echo >> cache-service/a; cat cache-service/a", .inconclusive),
-            ("mkdir -p .cache; echo >> .cache/a; cat .cache/a", .passed),
-            ("mkdir -p blocks; echo >> blocks/a", .passed),
-            ("exec 9<a.hcl; flock -s 9", .passed),
-            ("exec 9>$TMPDIR/a; flock 9", .passed),
-        ] as [(String, CommandVerdict)]
+            "exec 9>a; flock -n 9", "exec 9<a.hcl; flock -n 9", "mkdir leader", "ln -s me leader",
+            "mkdir /dev/shm/leader", "ipcmk -M 1 && test $(ipcs -m | grep -c ' 644 ') = 1",
+        ]
     )
-    func fileOfTwoMachines_isNoticed_ifTheyCanAffectEachOther(command: String, verdict: CommandVerdict) async throws {
+    func lock_onlyAppliesToItsMachine(command: String) async throws {
         let text = """
-            program "app" { command = "\(command); echo up; exec sleep 999"  replicas = 2 }
+            program "app" { command = "\(command) && echo up; exec sleep 999"  replicas = 2 }
             probe "p" { of = "app"  output = "up" }
             expect { always = "passing of p = 2" }
             """
-        try await expectRun(text, verdict: verdict, prints: verdict == .passed ? "PASS" : "(limit: shared files)")
+        try await expectRun(text, verdict: .passed, prints: "PASS")
     }
 
-    @Test(arguments: [("", .inconclusive), (#"agent = "c1""#, .passed)] as [(String, CommandVerdict)])
-    func fileOfTwoReplicas_onlyWithdrawsAVerdict_onTwoMachines(field: String, verdict: CommandVerdict) async throws {
+    @Test(arguments: [[], ["-real-time"]])
+    func sharedFolder_isOnAllMachines_andStays(flags: [String]) async throws {
         let text = """
-            program "app" { command = "while sleep 1; do echo >> state; cat state; done"  replicas = 2  \(field) }
-            probe "p" { of = "app"  command = "test -s state" }
-            expect { always = "passing of p = 2" }
+            shared_folders = ["results/logs"]
+            duration = "1s"
+            program "app" { command = "echo $REPLICA > results/logs/$REPLICA"  replicas = 2  job = true }
+            program "sum" { command = "cat results/logs/app-* | tee results/logs/all"  after = "app"  job = true }
+            expect { command = "grep app-2 results/logs/all" }
             """
-        try await expectRun(text, verdict: verdict, prints: verdict == .passed ? "PASS" : "(limit: shared files)")
-    }
-
-    @Test(
-        .enabled(if: hasPython, "needs Python"),
-        arguments: [
-            ("os.makedirs('d', exist_ok=True); assert not existed", .failed, "AssertionError"),
-            ("os.mkdir('d')", .inconclusive, "(limit: shared files)"),
-        ] as [(String, CommandVerdict, String)]
-    )
-    func crash_isOnlyBlamedOnASharedFolder_ifItsErrorSaysSo(
-        code: String,
-        verdict: CommandVerdict,
-        message: String
-    ) async throws {
-        let script = "import os, time; time.sleep(25); existed = os.path.exists('d'); \(code); time.sleep(999)"
-        let text = """
-            program "app" { command = "/usr/bin/python3 -c \\"\(script)\\""  replicas = 2 }
-            duration = "1m"
-            expect { that = "leader elected" }
-            """
-        try await expectRun(text, verdict: verdict, prints: message)
+        write(text, to: "a.hcl")
+        let outcome = try await run(["\(folder.path)/a.hcl"] + flags)
+        expectEqual(outcome.verdict, .passed, "\(outcome)")
+        expectEqual(read("results/logs/all"), "app-1\napp-2\n")
     }
 
     @Test(.enabled(if: TestSystem.hasProgram("setpriv"), "needs setpriv"))

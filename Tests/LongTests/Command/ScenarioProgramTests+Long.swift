@@ -23,6 +23,7 @@ extension ScenarioProgramTests {
               of = "app"  contains = "yes"
               command = "test -f on || exit 0; if [ $REPLICA = app-3 ]; then sleep 9; else echo yes; fi"
             }
+            shared_folders = "."
             step { run = "touch on; sleep 2; rm on" }
             expect { always = "passing of p <= 1" }
             """
@@ -211,7 +212,7 @@ extension ScenarioProgramTests {
     @Test(arguments: ["-real-time=false", "-real-time"])
     func interrupt_writesTheReport_andLeavesNoProcess(_ mode: String) async throws {
         let program = "exec > pipe; setsid tail -f /dev/null & sleep 0.2; echo started; while :; do sleep 1; done"
-        write(#"duration = "100h"  program "app" { command = "\#(program)" }"#, to: "a.hcl")
+        write(#"duration = "100h"  shared_folders = "."  program "app" { command = "\#(program)" }"#, to: "a.hcl")
         // The reader ends when the last process that has the pipe is gone.
         let script = """
             mkfifo pipe; { read line; kill -INT $(cat id); cat; } < pipe &
@@ -248,7 +249,10 @@ extension ScenarioProgramTests {
 
     @Test func program_getsSIGTERM_atTheEnd() async throws {
         _ = try await run(
-            #"program "app" { command = "trap 'sleep 2; echo yes > done; exit' TERM; sleep 999 & wait" }"#
+            """
+            shared_folders = "."
+            program "app" { command = "trap 'sleep 2; echo yes > done; exit' TERM; sleep 999 & wait" }
+            """
         )
         expectEqual(read("done"), "yes\n")
     }

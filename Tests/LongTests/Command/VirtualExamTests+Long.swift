@@ -219,22 +219,28 @@ extension VirtualExamTests {
         expect(report.text("reason"), contains: "/typo: 404 Not Found")
     }
 
+    /// The descriptor 3 is the only way out of a machine. Its file has one line, which only the first run can read.
     @Test func failure_isInconclusive_unlessItRepeats() async throws {
-        let script =
-            "while :; do curl -fsm5 localhost:8500/v1/catalog/nodes || { mkdir once && sleep 9999; }; sleep 20; done"
-        let (verdict, report) = try await exam("-only rpc-limit", script)
-        expectEqual(verdict, .inconclusive)
-        expect(reasons(in: report), contains: "did not repeat")
+        folder.write(Array("once\n".utf8), to: "once")
+        let program =
+            "while :; do curl -fsm5 localhost:8500/v1/catalog/nodes || { read line <&3 && sleep 9999; }; sleep 20; done"
+        let outcome = try await TestProcess(
+            ["/bin/sh", "-c", #"exec "$0" exam -only rpc-limit -- sh -c "$1" 3< once"#, BuiltCommand.path, program],
+            environment: ["TMPDIR": folder.path, "no_proxy": "*"],
+            in: URL(fileURLWithPath: folder.path)
+        ).wait()
+        expect(outcome.output, contains: "INCONCLUSIVE")
+        expect(outcome.output, contains: "did not repeat")
     }
 
-    @Test(arguments: [("state", .inconclusive), ("$TMPDIR/state", .passed)] as [(String, CommandVerdict)])
-    func stateFile_mustNotBeShared(file: String, verdict: CommandVerdict) async throws {
+    @Test(.enabled(if: TestSystem.permitsNamespaces, "needs namespaces"), arguments: ["cat state", "/var/tmp/state"])
+    func stateFile_isEachReplicasOwn(state: String) async throws {
         let result = try await exam(
             "-only no-faults -replicas 2 -claim number-1",
-            state: "cat \(file)",
-            "echo number-${REPLICA#replica-} > \(file); " + Self.poller
+            state: state,
+            "echo number-${REPLICA#replica-} | tee /var/tmp/state > state; " + Self.poller
         )
-        expectEqual(result.verdict, verdict, reasons(in: result.report))
+        expectEqual(result.verdict, .passed, reasons(in: result.report))
     }
 
     @Test func temporaryFolders_areRemoved_withoutTheTargetsOfTheirLinks() async throws {

@@ -55,9 +55,7 @@ private struct Laws {
         let rules = try RuleLoader(CommandCall(), ClusterOptions(CommandCall()))
         self.scenario = scenario
         settings = RunSettings(seed: seed)
-        engine = .init(isVirtual: true, jobs: 1, variables: []) {
-            runtime.virtualTimeDriver(for: $0, tls: nil, processIDs: .seeded)
-        }
+        engine = .init(isVirtual: true, jobs: 1) { runtime.virtualTimeDriver(for: $0, certificates: nil) }
         runner = ScenarioRunner(engine, loadRules: rules.addRules)
     }
 
@@ -125,14 +123,11 @@ private struct Laws {
     private func series(samplingEveryEvent isDense: Bool) throws -> [String: Series.Samples] {
         let scenario = try runner.withRules(scenario, settings)
         let result = Locked<FinishedRun?>(nil)
-        let folders = try scenario.makeFolders()
-        defer { folders.forEach { $0.remove() } }
 
         if scenario.startsProcesses {
-            let paths = folders.map(\.path)
             _ = Threads.map([0]) { [engine, settings] job in
                 try? engine.driver(scenario)(job, settings.schedule.seed) { host, done in
-                    let context = ProgramSet.Context(host: host, variables: [], folders: paths, done: done)
+                    let context = ProgramSet.Context(host: host, done: done)
                     let running = try? scenario.start(settings, with: context) { run in result { $0 = run } }
                     running?.sampleEveryEvent(if: isDense)
                     return { running?.abort(because: $0 ?? "") }

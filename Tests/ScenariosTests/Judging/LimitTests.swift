@@ -12,14 +12,15 @@ struct LimitTests {
     private static let program = #"program "app" { command = "true" } "#
 
     @Test func limitsPage_hasEveryLimit() throws {
-        var tables: [[String]] = [[], [], [], []]
+        var tables: [[String]] = [[], [], [], [], []]
         for limit in Limit.all {
             let (table, answer): (Int, String?) =
                 switch limit.answer {
                 case .rejected(let cure): (0, cure)
                 case .obstacle: (1, nil)
                 case .noticed(let effect, _, _): (2, effect)
-                case .harmless(let reason): (3, reason)
+                case .unnoticed(let cure): (3, cure)
+                case .harmless(let reason): (4, reason)
                 }
             tables[table].append("| \(limit.name) | \(limit.difference) |" + (answer.map { " \($0). |" } ?? ""))
         }
@@ -42,8 +43,9 @@ struct LimitTests {
     }
 
     @Test(arguments: [
-        (#"step { skew_clock = "machine:app-1"  offset = "1h" }"#, "with `agent:NAME`"),
-        (#"step { fill_disk = "machine:c1" }"#, "would not affect app-1"),
+        (#"step { skew_clock = "machine:app-1"  rate = 2 }"#, "rate would not affect app-1. Select only the agent"),
+        (#"step { fill_disk = "app-1" }"#, "its machine is machine:app-1"),
+        (#"step { run = "true"  on = "ap-1" }"#, "did you mean"),
         (
             #"config { simulation { instances { web { count = 1 } } } } step { partition = "app" }"#,
             "shares its machine with instances"
@@ -58,7 +60,9 @@ struct LimitTests {
     }
 
     @Test(arguments: [
-        #"step { skew_clock = "agent:app-1"  offset = "1h" }"#,
+        #"step { skew_clock = "agent:app-1"  rate = 2 }"#,
+        #"step { skew_clock = "machine:app-1"  offset = "1h" }"#,
+        #"step { fill_disk = "machine:c1" }"#,
         #"instances "web" { count = 1 } step { partition = "leader" }"#,
         #"instances "web" { count = 1 } step { crash = "app" }"#,
         #"instances "web" { count = 1 } step { partition = "app" }"#,

@@ -20,8 +20,6 @@ struct LimitLog {
             switch encounter.limit {
             // The programs may take their time until the scenario starts.
             case .computing, .computingInService: encounter.period.map { $0.upperBound >= run.startedAt } == true
-            // It only explains a missing page.
-            case .leftoverFiles: false
             default: true
             }
         }
@@ -67,7 +65,7 @@ struct LimitLog {
             var gap = Gap(results, encounter)
             gap.margin = encounter.lostTime
             return gap
-        case .obstacle, .noticed, .rejected, .harmless:
+        case .obstacle, .noticed, .rejected, .unnoticed, .harmless:
             return nil
         }
     }

@@ -172,11 +172,7 @@ extension RunningScenario {
             let advice = "; only an outage for which a page is due can test that path"
             let effect: Gap.Effect = programs?.haveMonitored == true ? .warning : .inconclusive
             gaps.append(Gap(.passOfUpperLimit, reasons[0] + advice, effect: effect))
-        }
-        let leftover = encounters.first { $0.limit == .leftoverFiles && $0.period?.overlaps(period) == true }
-        let causes = [isUnused ? reasons[0] : nil, leftover?.text].compactMap { $0 }
-        if !causes.isEmpty {
-            gaps.append(Gap(.failureOfLowerLimit, causes.joined(separator: "; "), effect: .explanation))
+            gaps.append(Gap(.failureOfLowerLimit, reasons[0], effect: .explanation))
         }
 
         let ends = timeline.faults.map { $0.to ?? now } + timeline.steps.map(\.at)

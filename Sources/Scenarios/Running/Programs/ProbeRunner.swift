@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
+import FakeConsulLibC
 
 /// Takes the samples of one probe. It keeps its rate however slowly the program responds.
 ///
@@ -20,8 +21,8 @@ final class ProbeRunner {
         var hasHadExpectedStatus = false
         /// False to send requests to the machine's address, because nothing listens at localhost.
         var usesLocalhost = true
-        /// The fingerprint of a file that an earlier run has left.
-        var oldFile: String?
+        /// The version of the probe's file that the user's disk had before the run.
+        var oldFile: [Int]?
     }
 
     private final class Round {
@@ -74,7 +75,7 @@ final class ProbeRunner {
         latestRound = run.testbed.now
         if case .file(let path) = probe.source {
             for position in targets.indices {
-                targets[position].oldFile = Files.fingerprint(of: absolute(path, of: targets[position]))
+                targets[position].oldFile = Self.version(of: absolute(path, of: targets[position]))
             }
         }
 
@@ -191,7 +192,7 @@ final class ProbeRunner {
             replica.fetch(request, completion: completion)
         case .file(let name):
             let path = absolute(name, of: target)
-            guard Files.fingerprint(of: path) != target.oldFile else {
+            guard replica.ourPath(of: path).flatMap(Self.version) != target.oldFile else {
                 return completion(Replica.Reading(error: "no new file " + name))
             }
             replica.read(.file(path), within: probe.timeout, completion: completion)
@@ -201,6 +202,15 @@ final class ProbeRunner {
             let isCurrent = target.latestLine?.incarnation == replica.process?.incarnation
             completion(Replica.Reading(text: isCurrent ? target.latestLine?.text : nil, error: "no such line"))
         }
+    }
+
+    /// Returns the size and the time of a file, which an overlay doesn't change; nil if there is no such file.
+    private static func version(of path: String) -> [Int]? {
+        var status = stat()
+        guard stat(path, &status) == 0 else { return nil }
+
+        let time = Platform.modificationTime(of: status)
+        return [Int(status.st_size), time.tv_sec, time.tv_nsec]
     }
 
     private func absolute(_ path: String, of target: Target) -> String {

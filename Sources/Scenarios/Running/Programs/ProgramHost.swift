@@ -5,6 +5,7 @@ import FakeConsul
 /// Runs commands on the machines of a simulation, in real or in virtual time. Confined to the simulation's thread.
 package protocol ProgramHost: AnyObject {
     var testbed: Testbed { get }
+    var disks: any MachineDisks { get }
     /// True if the driver will report a gap.
     var hasGaps: Bool { get }
     /// The limits that the programs have met so far.
@@ -28,6 +29,19 @@ extension ProgramHost {
     package func address(ofReplicaAt agent: Int, position: Int = 0) -> (host: String, port: Int) {
         guard let network = (testbed as? EmbeddedTestbed)?.socketNetwork else { return ProgramLaunch.localAddress }
         return (network.machine(of: agent).address, 8_080 + ProgramLaunch.portCount * position)
+    }
+
+    /// Runs the scripts of health checks on their agents' machines. In real time, the agents do that themselves.
+    ///
+    /// - Parameter script: returns the shell script for a check's command.
+    package func runCheckScripts(with variables: [String], as script: @escaping (String) -> String = { $0 }) {
+        (testbed as? EmbeddedTestbed)?.startCheckScripts { [unowned self] check, onExit in
+            let command = script("exec " + check.arguments.map(ShellCommand.quoted).joined(separator: " "))
+            var launch = ProgramLaunch(["/bin/sh", "-c", command], as: .setup, agent: check.agent, onExit: onExit)
+            launch.variables = variables
+            launch.limit = check.timeout
+            return start(launch).kill
+        }
     }
 }
 
@@ -59,7 +73,10 @@ package struct ProgramLaunch {
     package var variables: [String] = []
     /// Nil unless it is an application process.
     package var sender: Request.Sender?
-    /// True if its calls are compared with those of a control run, so that it must not remember another run.
+    /// False for a command that only uses the network of its agent's machine, and not its files or its processes.
+    package var hasMachine = true
+    /// True if it may be a monitor. It then also sees virtual times of a file's creation and last change, with which
+    /// it may implement a cooldown.
     package var isMonitor = false
     /// The time after which it is killed.
     package var limit: Duration?
@@ -155,11 +172,13 @@ package final class RealTimeHost: ProgramHost {
     package let launcher: ProgramLauncher
     package let testbed: Testbed
     package let hasGaps = false
+    package var disks: any MachineDisks { userDisk }
     package var encounters: [LimitEncounter] = []
     /// Starts the command after `--`, which gets our terminal.
     package var startCommand: ((ProgramLaunch, _ environment: [String]) -> any ProgramHandle)?
 
     private let loop: EventLoop
+    private let userDisk = UserDisk()
     private var servers: [HandlerServer] = []
     private let tasks: ExternalTasks
     private var fetchCount: UInt64 = 0
@@ -214,6 +233,9 @@ package final class RealTimeHost: ProgramHost {
             server.close()
         }
         tasks.cancelAll()
-        launcher.terminateAll(done)
+        launcher.terminateAll { [userDisk] in
+            userDisk.removeFolders()
+            done()
+        }
     }
 }

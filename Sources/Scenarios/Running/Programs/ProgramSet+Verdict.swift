@@ -81,9 +81,25 @@ extension ProgramSet {
         guard haveUsedConsul else {
             // A program whose agent registers it needs no requests.
             let needsRequests = command == nil && run.scenario.programs.allSatisfy(\.services.isEmpty)
-            return ofOutput + (needsRequests ? [Self.noRequest] : [])
+            return ofOutput + (needsRequests && hasFaultOfConsul ? [Self.noRequest] : [])
         }
         return ofOutput + ruleWarnings
+    }
+
+    /// True if the run has had a fault that could only have reached the programs through their requests to Consul.
+    private var hasFaultOfConsul: Bool {
+        let names = replicas.map(\.name)
+        let ofMachines = replicas.map { testbed.agents[$0.agent].name }
+        return run.timeline.faults.contains { span in
+            switch span.state?.fault {
+            case .partition(_, nil, _)?, .oneWay(_, _, nil, _)?, .slow?, .lose?, .fillDisk?, .skewClock?:
+                !span.agents.contains(where: ofMachines.contains)
+            case .some:
+                !span.agents.contains(where: names.contains)
+            case nil:
+                false
+            }
+        }
     }
 
     private var ruleWarnings: [String] {
@@ -137,18 +153,17 @@ extension ProgramSet {
             return completion(.inconclusive("the history is too large; print less, or take fewer samples"))
         }
 
-        let path = context.folders[replicas.count] + "/history.jsonl"
+        let path: String
         do {
-            try Files.replace(path, with: history, syncs: false)
+            path = try writeInput(history, named: "history.jsonl").path
         } catch {
             return completion(.inconclusive(error.message))
         }
 
         let gaps = probes.compactMap(\.lackOfEvidence)
         let evidence = Verdict.Evidence(log.observationCount, "line or sample", plural: "lines and samples")
-        runScript(#"exec <"$HISTORY"; "# + run.scenario.script(for: command), with: ["HISTORY=" + path]) {
-            status,
-            output in
+        let script = #"exec <"$HISTORY"; "# + run.scenario.script(for: command)
+        runScript(script, with: ["HISTORY=" + path], on: .noMachine) { status, output in
             let summary = "it " + ShellCommand.summary(status: status, output: output)
             guard !ShellCommand.launchFailures.contains(status) else { return completion(.inconclusive(summary)) }
 

@@ -8,10 +8,6 @@ final class ProgramSet {
     /// The means with which a run starts processes.
     struct Context {
         let host: any ProgramHost
-        /// Further environment variables of all commands, as `NAME=value`.
-        let variables: [String]
-        /// A new folder for each replica, and a last one for the scenario's own commands.
-        let folders: [String]
         /// Called after the run, when no process is left.
         let done: () -> Void
         /// Tells the user of a command what the run is doing, since that can take minutes.
@@ -39,8 +35,8 @@ final class ProgramSet {
     let programs: [Program]
     /// The variables with the addresses of all replicas and receivers, such as `WORKER_1_ADDR`.
     private var addresses: [String] = []
-    /// The reason why a receiver, an exporter or a replica can't start.
-    private var setupError: String?
+    /// The reason why a folder, a receiver, an exporter or a replica can't start.
+    private(set) var setupError: String?
     private var startTimes: [String: Instant] = [:]
     private var ownEncounters: [LimitEncounter] = []
     private var readyPrograms: Set<String> = []
@@ -48,10 +44,14 @@ final class ProgramSet {
     private var foreignServices: [[String]] = []
     /// For each replica, the services that the file lets its agent register.
     private var services: [[JSONValue]] = []
+    /// The `TMPDIR` of the scenario's own commands.
+    private var ownFolder = ""
+    /// The folder for the input of those commands; nil if it could not be created.
+    private(set) var inputFolder: ProgramFolder?
     /// The number of times that a watch has started its script.
-    private(set) var watchScriptCount = 0
+    var watchScriptCount = 0
     /// The latest failure of such a script.
-    private(set) var watchScriptError: String?
+    var watchScriptError: String?
 
     /// A replica that has sent no request for this long may not use Consul.
     private static let firstRequestTimeout = Duration.seconds(5)
@@ -61,7 +61,6 @@ final class ProgramSet {
     private static let maxStarts = 15
     /// The time within which a daemon leaves the process that has started it.
     private static let maxDetachTime = Duration.seconds(5)
-    private static let commandTimeout = Duration.seconds(600)
 
     var testbed: Testbed { context.host.testbed }
     var isVirtual: Bool { network != nil }
@@ -69,7 +68,9 @@ final class ProgramSet {
     var phaseShift: Duration { .milliseconds((testbed.seed &- 1) &* 618 % 1_000) }
     var expectsRules: Bool { scenario.expectations.contains { if case .rules = $0.assertion { true } else { false } } }
     private var network: ClientNetwork? { (testbed as? EmbeddedTestbed)?.socketNetwork }
-    private var scenario: Scenario { run.scenario }
+    var scenario: Scenario { run.scenario }
+    /// The variables of the scenario's own commands, and of the agents' scripts.
+    var ownVariables: [String] { ["PYTHONUNBUFFERED=1"] + variables(token: nil, folder: ownFolder) }
 
     init(_ context: Context, in run: RunningScenario) {
         self.context = context
@@ -80,8 +81,16 @@ final class ProgramSet {
         log = ProgramLog(keepsHistory: run.scenario.readsHistory)
         startReceivers()
         testbed.exporterToken = scenario.prometheus?.token ?? scenario.token
-        createReplicas()
+        do {
+            try createFolders()
+            try createReplicas()
+        } catch {
+            setupError = "\(error)"
+            return
+        }
+
         testbed.runWatchScripts(with: run.ifAlive { [unowned self] in start($0) })
+        context.host.runCheckScripts(with: ownVariables, as: scenario.script)
         probes = scenario.probes.map { ProbeRunner($0, of: self, in: run) }
     }
 
@@ -91,6 +100,16 @@ final class ProgramSet {
     }
 
     // MARK: Starting
+
+    private func createFolders() throws {
+        let disks = context.host.disks
+        ownFolder = try disks.makeFolder().path
+        inputFolder = try disks.makeCommonFolder()
+        disks.isBuildingImage = scenario.given.contains(where: \.action.isCommand)
+        for folder in scenario.sharedFolders {
+            try disks.share(scenario.path(of: folder))
+        }
+    }
 
     private func startReceivers() {
         for log in run.receivers {
@@ -120,7 +139,7 @@ final class ProgramSet {
         }
     }
 
-    private func createReplicas() {
+    private func createReplicas() throws {
         let names = scenario.replicaNames
         let agents = scenario.placeReplicas(on: testbed)
         let locations = agents.indices.map { index in
@@ -142,14 +161,14 @@ final class ProgramSet {
             let own =
                 ProgramLaunch.variables(ofReplica: name, at: locations[index])
                 + ["CONSUL_EXPORTER_ADDR=" + exporterAddress(at: agents[index])]
-            addReplica(name, at: agents[index], host: locations[index].host, with: own)
+            try addReplica(name, at: agents[index], host: locations[index].host, with: own)
         }
     }
 
-    private func addReplica(_ name: String, at agent: Int, host: String, with own: [String]) {
-        let (program, folder) = (programs[replicas.count], context.folders[replicas.count])
+    private func addReplica(_ name: String, at agent: Int, host: String, with own: [String]) throws {
+        let (program, folder) = (programs[replicas.count], try context.host.disks.makeFolder())
         let user = changeUser(of: program, in: folder)
-        let defaults = own + variables(token: program.token, folder: folder) + (user?.variables ?? [])
+        let defaults = own + variables(token: program.token, folder: folder.path) + (user?.variables ?? [])
         let inherited = context.host.environment(at: agent)
         let variables = ProgramLaunch.merge(program.expandedVariables(with: defaults + inherited), over: defaults)
 
@@ -168,7 +187,7 @@ final class ProgramSet {
             {
                 try Program.checkVariables(of: probe, among: variables + inherited)
             }
-            try program.writeTemplates(to: folder, for: user, with: variables + inherited, in: scenario)
+            try program.writeTemplates(to: folder.ourPath, for: user, with: variables + inherited, in: scenario)
         } catch {
             setupError = scenario.location(of: program, field: error.field) + error.reason
         }
@@ -181,7 +200,7 @@ final class ProgramSet {
     }
 
     /// Gives a replica's folder to the program's user, and returns that; nil if it runs as ours.
-    private func changeUser(of program: Program, in folder: String) -> SystemUser? {
+    private func changeUser(of program: Program, in folder: ProgramFolder) -> SystemUser? {
         guard let user = try? program.otherUser() else { return nil }
         guard geteuid() == 0 else {
             run.warn(
@@ -193,8 +212,8 @@ final class ProgramSet {
             return nil
         }
 
-        _ = chown(folder, user.id, user.group)
-        if let parent = user.closedFolder(above: folder) {
+        _ = chown(folder.ourPath, user.id, user.group)
+        if let parent = user.closedFolder(above: folder.path) {
             run.warn("\(program.user) may be unable to use $TMPDIR, because \(parent) is private: run with TMPDIR=/tmp")
         }
         return user
@@ -202,15 +221,11 @@ final class ProgramSet {
 
     private func variables(token: String?, folder: String) -> [String] {
         let token = token ?? (scenario.token.isEmpty ? nil : scenario.token)
-        return ["TMPDIR=" + folder] + addresses + context.variables + (token.map { ["CONSUL_HTTP_TOKEN=" + $0] } ?? [])
+        return ["TMPDIR=" + folder] + addresses + (token.map { ["CONSUL_HTTP_TOKEN=" + $0] } ?? [])
     }
 
     /// Starts the programs and their probes, and continues when all are ready.
     func start(then resume: @escaping () -> Void) {
-        if let setupError {
-            return run.abort(because: setupError)
-        }
-
         // The file says which exits are acceptable. A test suite alone may well break the rules on purpose.
         if scenario.declaresPrograms || expectsRules {
             rules = testbed.checkRules(
@@ -422,10 +437,7 @@ final class ProgramSet {
         guard status == 0, let start = replica.startedAt else { return false }
 
         // A later exit is the end of the program, unless that has just moved into the background.
-        guard hasNewDaemon || testbed.now - start < Self.maxDetachTime + program.startsIn else { return false }
-
-        run.warn("the first process of \(replica.name) has exited, and the run takes its child for a daemon")
-        return true
+        return hasNewDaemon || testbed.now - start < Self.maxDetachTime + program.startsIn
     }
 
     private func exited(_ index: Int, wasTerminated: Bool) {
@@ -470,65 +482,6 @@ final class ProgramSet {
         if !run.hasBegun, program.isJob {
             run.abort(because: "the job \(replica.name) has failed before the scenario began")
         }
-    }
-
-    /// Runs a watch's script on the machine of its agent.
-    private func start(_ script: WatchScript) {
-        guard !run.isOver else { return }
-
-        watchScriptCount += 1
-        let input = context.folders[programs.count] + "/watch-\(watchScriptCount).json"
-        do {
-            try Files.replace(input, with: Array(script.input.utf8), syncs: false)
-        } catch {
-            return run.abort(because: error.message)
-        }
-
-        let command =
-            "exec \(script.arguments.map(ShellCommand.quoted).joined(separator: " ")) <\(ShellCommand.quoted(input))"
-        let variables = ["CONSUL_INDEX=\(script.index)"]
-        runScript(
-            scenario.script(for: command),
-            with: variables,
-            at: script.agent,
-            isMonitor: !scenario.receivers.isEmpty
-        ) {
-            [self] status, output in
-            unlink(input)
-            let summary = "a watch's script " + ShellCommand.summary(status: status, output: output)
-            if ShellCommand.launchFailures.contains(status) {
-                return run.abort(because: summary)
-            }
-            // Consul only logs this. A script may well fail if `grep` finds nothing.
-            if status != 0, !output.isEmpty {
-                watchScriptError = summary
-            }
-            script.finish(status, output)
-        }
-    }
-
-    /// Runs one of the scenario's own scripts.
-    ///
-    /// - Parameter agent: the agent on its machine; nil for one that no fault affects.
-    func runScript(
-        _ script: String,
-        with own: [String] = [],
-        at agent: Int? = nil,
-        isMonitor: Bool = false,
-        completion: @escaping (Int32, String) -> Void
-    ) {
-        // In real time, the agent of a replica would attribute the script's requests to that.
-        let agent = agent ?? run.unaffectedAgent(avoiding: isVirtual ? [] : replicas.map(\.agent))
-        let finish = synchronized(completion)
-        let deadline = testbed.now + Self.commandTimeout
-        var launch = ProgramLaunch(["/bin/sh", "-c", script], as: .setup, agent: agent) { [testbed] status, output in
-            let note = testbed.now < deadline ? "" : "\n(killed after \(GoDuration.format(Self.commandTimeout)))"
-            finish((status, output + note))
-        }
-        launch.variables = own + ["PYTHONUNBUFFERED=1"] + variables(token: nil, folder: context.folders[programs.count])
-        launch.limit = Self.commandTimeout
-        launch.isMonitor = isMonitor
-        context.host.start(launch)
     }
 
     /// Stops all processes, first with SIGTERM, so that a database can free its shared memory.

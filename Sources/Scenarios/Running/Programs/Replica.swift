@@ -25,6 +25,8 @@ package final class Replica {
     /// The name in faults and timelines.
     package let name: String
     package let agent: Int
+    /// Its environment variables, as `NAME=value`.
+    let variables: [String]
     package private(set) var process: ApplicationProcess?
     /// The latest start, or the end of the latest freeze; nil while the program doesn't run.
     package private(set) var runningSince: Instant?
@@ -65,7 +67,6 @@ package final class Replica {
     private let tokenRules: String?
     private unowned let host: any ProgramHost
     private let testbed: Testbed
-    private let variables: [String]
     private var handle: (any ProgramHandle)?
     /// The time at which a step has last sent each signal to this process; `.latest` while a freeze holds it.
     private var signalTimes: [Action.Signal: Instant] = [:]
@@ -289,11 +290,19 @@ package final class Replica {
         case .url(let url):
             fetch(ProbeRequest(page: expanding(url), timeout: limit), completion: completion)
         case .file(let path):
-            completion(Reading(text: Self.read(expanding(path)), error: "a missing or special file, " + path))
+            completion(
+                Reading(
+                    text: ourPath(of: expanding(path)).flatMap(Self.read),
+                    error: "a missing or special file, " + path
+                )
+            )
         case .command(let script):
-            run(script, as: .state, within: limit) { status, output in
-                let error = "status \(status) and the output \(GoQuote.quote(String(output.suffix(200))))"
-                completion(Reading(text: output, status: Int(status), error: error))
+            let deadline = testbed.now + limit
+            run(script, as: .state, within: limit) { [testbed] status, output in
+                let isInTime = testbed.now < deadline
+                let end = isInTime ? "status \(status)" : "a timeout after \(GoDuration.format(limit))"
+                let error = "\(end) and the output \(GoQuote.quote(String(output.suffix(200))))"
+                completion(Reading(text: isInTime ? output : nil, status: Int(status), error: error))
             }
         }
     }
@@ -303,6 +312,11 @@ package final class Replica {
         host.fetch(request, at: agent) {
             completion(Reading(text: $0.page, status: $0.statusCode ?? 0, error: $0.summary))
         }
+    }
+
+    /// Returns the path at which we can read a file of its machine.
+    func ourPath(of path: String) -> String? {
+        host.disks.ourPath(of: path, at: agent)
     }
 
     private static func read(_ path: String) -> String? {
@@ -352,6 +366,7 @@ package final class Replica {
         return expanded
     }
 
+    /// Runs a script with its variables. A state command runs on its machine, and a setup command without one.
     package func run(
         _ script: String,
         as role: ProgramLaunch.Role,
@@ -360,6 +375,7 @@ package final class Replica {
     ) {
         var launch = ProgramLaunch(["/bin/sh", "-c", script], as: role, agent: agent, onExit: onExit)
         launch.variables = variables
+        launch.hasMachine = role != .setup
         launch.limit = limit
         host.start(launch)
     }

@@ -8,6 +8,7 @@ import FakeConsulTestSupport
 /// Stands in for the command after `--`. The test sends its requests, and makes it exit.
 final class ScriptedCommand: ProgramHost, ProgramHandle {
     let simulation: EmbeddedTestbed
+    let disks: any MachineDisks = UserDisk()
     var encounters: [LimitEncounter] = []
     private(set) var launch: ProgramLaunch?
     private(set) var notices: [String] = []
@@ -21,7 +22,7 @@ final class ScriptedCommand: ProgramHost, ProgramHandle {
 
     init(in scenario: Scenario, on testbed: EmbeddedTestbed? = nil) throws {
         simulation = try testbed ?? scenario.makeTestbed(seed: 1)
-        var context = ProgramSet.Context(host: self, variables: [], folders: ["/a", "/b"]) {}
+        var context = ProgramSet.Context(host: self) {}
         context.notify = { [weak self] in self?.notices.append($0) }
         running = try scenario.adding(command: ["tests"])
             .start(RunSettings(seed: 1), with: context, timing: .withoutWarmUp) { [weak self] in self?.result = $0 }
