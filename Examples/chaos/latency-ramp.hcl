@@ -4,7 +4,14 @@ program "backend" { command = "programs/backend.py" }
 program "proxy"   { command = "programs/proxy.py"  after = "backend" }
 probe "users"     { of = "proxy"  get = "/" }
 
-step "ramp" { at = "5s"  slow = "proxy"  to = "servers"  latency = "400ms"  ramp = 4  for = "1m" }
+step "ramp" {
+  at      = "5s"
+  slow    = "proxy"
+  to      = "servers"
+  latency = "400ms"
+  ramp    = 4
+  for     = "1m"
+}
 
 expect { during = "ramp"  that = "p95 of users < 200ms" }
 expect { that = "errors of users = 0" }

@@ -10,14 +10,16 @@ import time
 from common import BUG, consul
 
 folder = pathlib.Path(os.environ["TMPDIR"])
+# A failed write must not destroy the old value.
+draft = folder / ("color" if BUG == "writes-in-place" else "color.new")
 index = 0
 while True:
     try:
         timeout = None if BUG == "no-timeout" else 30
         (pair,), latest = consul("GET", f"kv/config/color?index={index}&wait=20s", timeout=timeout)
         index = latest if latest >= index else 0
-        (folder / "color.new").write_bytes(base64.b64decode(pair["Value"]))
-        (folder / "color.new").replace(folder / "color")
+        draft.write_bytes(base64.b64decode(pair["Value"]))
+        draft.replace(folder / "color")
     except OSError as error:
-        print("Consul has failed:", error)
+        print("The update has failed:", error)
         time.sleep(1)

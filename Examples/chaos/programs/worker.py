@@ -7,12 +7,13 @@ import time
 from common import BUG, consul, serve
 
 TTL = 10
+clock = time.time if BUG == "wall-clock" else time.monotonic
 session, leads_until = None, 0
 
-serve(lambda path: (200, "leader" if time.monotonic() < leads_until else "standby"))
+serve(lambda path: (200, "leader" if clock() < leads_until else "standby"))
 
 while True:
-    start = time.monotonic()
+    start = clock()
     try:
         session = session or consul("PUT", "session/create", {"TTL": f"{TTL}s"})[0]["ID"]
         consul("PUT", f"session/renew/{session}")

@@ -6,6 +6,12 @@ program "haproxy" { command = "haproxy -db -f haproxy.cfg"  after = "backend"  e
 probe "users"     { of = "haproxy"  get = "/"  rate = "2/s" }
 
 # HAProxy can need two lookups to use a new backend, hence the pause after each.
-step { at = "2s"  restart = "backend"  graceful = true  down = "5s"  rolling = "3s" }
+step {
+  at       = "2s"
+  restart  = "backend"
+  graceful = true
+  down     = "5s"
+  rolling  = "3s"
+}
 
 expect { that = "errors of users = 0" }

@@ -6,9 +6,15 @@ program "web" {
   replicas = 2
   service { check { http = "http://localhost:$PORT/"  interval = "2s" } }
 }
+
 # This fails with -vary DNS_VALIDITY=5m: nginx then keeps the address of the lost backend.
-program "nginx" { command = "nginx -e stderr -c $TMPDIR/nginx.conf"  template = "nginx.conf"  after = "web"  env = { DNS_VALIDITY = "2s" } }
-probe "users"   { of = "nginx"  get = "/"  rate = "2/s" }
+program "nginx" {
+  command  = "nginx -e stderr -c $TMPDIR/nginx.conf"
+  template = "nginx.conf"
+  after    = "web"
+  env      = { DNS_VALIDITY = "2s" }
+}
+probe "users" { of = "nginx"  get = "/"  rate = "2/s" }
 
 step "cut" { at = "2s"  partition = "web-1"  for = "90s" }
 
