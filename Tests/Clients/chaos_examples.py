@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""Runs Examples/chaos: each correct program passes, and each bug fails as its README says.
+"""Runs Examples/chaos: each correct program passes, also without namespaces, and each bug fails as its README says.
 
 usage: chaos_examples.py BINARY [SEEDS]
 """
 
+import errno
 import json
 import os
 import pathlib
@@ -19,9 +20,15 @@ BINARY = sys.argv[1]
 SEEDS = int(sys.argv[2]) if len(sys.argv) > 2 else 2
 
 
-def run(path, *flags, bug=""):
+def forbid_namespaces():
+    mount = 165
+    tracing.break_call(mount, errno.EPERM)
+
+
+def run(path, *flags, bug="", **options):
     command = [BINARY, "scenario", "run", path, "-json", "-shrink=false", *flags]
-    result = subprocess.run(command, env={**os.environ, "BUG": bug}, text=True, capture_output=True)
+    variables = {**os.environ, "BUG": bug, "PYTHONDONTWRITEBYTECODE": "1"}
+    result = subprocess.run(command, env=variables, text=True, capture_output=True, **options)
     assert result.stdout, result.stderr
     return json.loads(result.stdout)
 
@@ -41,7 +48,9 @@ rows = re.findall(
 assert {row[0] for row in rows} == {file.name for file in EXAMPLES.glob("*.hcl")}
 
 problems = []
-for report in run(EXAMPLES, "-seeds", str(SEEDS)):
+on_one_disk = run(EXAMPLES, "-seed", "1", preexec_fn=forbid_namespaces)
+assert all("(limit: shared processes)" in json.dumps(report) for report in on_one_disk)
+for report in run(EXAMPLES, "-seeds", str(SEEDS)) + on_one_disk:
     print(report["verdict"], report["scenario"], flush=True)
     if report["verdict"] != "passed":
         problems.append(f"{report['command']}: {report['reason']}")

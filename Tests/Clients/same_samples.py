@@ -18,13 +18,14 @@ import tracing
 
 PASSED = 0
 EXAMPLES = pathlib.Path(__file__).resolve().parents[2] / "Examples/chaos"
-WARNING = "(limit: real process IDs)"
+WARNING = "(limit: shared processes)"
 NOBODY, MOUNT = 65534, 165
 
 
 def run(folder, name, **options):
     """Returns the samples and the report of one run."""
-    samples = folder / "samples"
+    samples = folder / "results/samples"
+    samples.parent.mkdir(exist_ok=True)
     samples.write_text("")
     samples.chmod(0o666)
     result = subprocess.run(
@@ -40,21 +41,17 @@ def run(folder, name, **options):
     return samples.read_text(), result.stdout
 
 
-def permits_namespaces(**options):
-    flags = ["--map-current-user"] if options or os.geteuid() != 0 else []
-    command = ["unshare", *flags, "--pid", "--fork", "--mount-proc", "true"]
-    return subprocess.run(command, capture_output=True, check=False, **options).returncode == 0
-
-
 def check(folder, name, runs):
     with open(folder / f"published/{name}.hcl", "a") as file:
-        file.write('expect { command = "grep latency > ../samples" }\n')
+        file.write(
+            'shared_folders = "../results"\nexpect { command = "grep latency > ../results/samples" }\n'
+        )
 
     results = []
     for number in range(runs):
         options = {"user": NOBODY, "group": NOBODY} if number % 2 and os.geteuid() == 0 else {}
         samples, report = run(folder, name, **options)
-        assert (WARNING not in report) == permits_namespaces(**options), report
+        assert (WARNING not in report) == tracing.has_namespaces(**options), report
         if WARNING not in report:
             results.append(samples)
     assert len(set(results)) <= 1, f"{name}: {len(set(results))} different results in {runs} runs"

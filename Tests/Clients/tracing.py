@@ -6,7 +6,9 @@ import errno
 import os
 import pathlib
 import platform
+import shutil
 import struct
+import subprocess
 
 PTRACE, PROCESS_VM_READV, SECCOMP = 101, 310, 317
 LIBC = ctypes.CDLL(None, use_errno=True)
@@ -45,3 +47,27 @@ def break_call(number, error):
     LIBC.prctl(*map(ctypes.c_long, (no_new_privileges, 1, 0, 0, 0)))
     if LIBC.syscall(*map(ctypes.c_long, (SECCOMP, set_filter, 0)), program) != 0:
         raise OSError(ctypes.get_errno(), "seccomp")
+
+
+def has_namespaces(**options):
+    """Returns true if the system lets us mount an overlay in namespaces of our own.
+
+    The options are those of `subprocess.run`, for asking as another user.
+    """
+    script = "mount -t tmpfs none /tmp && mkdir /tmp/a /tmp/b && mount -t overlay -o lowerdir=/tmp/a:/tmp/b none /tmp/a"
+    user = [] if os.geteuid() == 0 and not options else ["--map-root-user"]
+    command = [
+        "unshare",
+        *user,
+        "--mount",
+        "--net",
+        "--pid",
+        "--fork",
+        "--mount-proc",
+        "sh",
+        "-c",
+        script,
+    ]
+    if not shutil.which("unshare"):
+        return False
+    return subprocess.run(command, capture_output=True, check=False, **options).returncode == 0
