@@ -170,8 +170,8 @@ extension String {
     }
 
     /// Returns the rest of the path after a folder that it is inside, with its slash.
-    func relative(to folder: String) -> Substring {
-        Substring(utf8.dropFirst(folder == "/" ? 0 : folder.utf8.count))
+    func relative(to folder: String) -> String {
+        String(decoding: utf8.dropFirst(folder == "/" ? 0 : folder.utf8.count), as: UTF8.self)
     }
 
     /// The folders above it, without the root, from the top down.

@@ -95,7 +95,7 @@ final class Namespace {
 
     /// Makes a file or a folder appear at another path too, with the mounts below it.
     func bind(_ source: String, to path: String, isReadOnly: Bool) throws(IOError) {
-        try call("bind " + source, SYS_mount, source, path, 0, MS_BIND | MS_REC)
+        try call("bind " + source, SYS_mount, source, path, 0, Int(MS_BIND | MS_REC))
         if isReadOnly {
             try makeReadOnly(path)
         }
@@ -108,7 +108,7 @@ final class Namespace {
     }
 
     func unmount(_ path: String) throws(IOError) {
-        try call("unmount " + path, SYS_umount2, path, MNT_DETACH)
+        try call("unmount " + path, SYS_umount2, path, Int(MNT_DETACH))
     }
 }
 

@@ -40,7 +40,8 @@ final class NetworkInterface {
     /// Creates a pair of `veth` interfaces, as a container runtime does. See rtnetlink(7).
     private static func addLink(from parent: Namespace, to namespace: Namespace) throws(IOError) {
         func attribute(_ type: UInt16, _ value: [UInt8]) -> [UInt8] {
-            [UInt8](contentOf: (UInt16(4 + value.count), type)) + value + repeatElement(0, count: -value.count & 3)
+            let padding = [UInt8](repeating: 0, count: -value.count & 3)
+            return [UInt8](contentOf: (UInt16(4 + value.count), type)) + value + padding
         }
         func link(flags: Int) -> [UInt8] {
             [UInt8](contentOf: (0, Int32(flags), Int32(flags)))

@@ -53,7 +53,7 @@ final class Storage {
         // A process that enters the namespace would leave the chroot.
         guard Files.target(ofLink: namespace.root) == "/" else { throw IOError("fake-consul runs in a chroot") }
 
-        try namespace.call("isolate the mounts", SYS_mount, 0, "/", 0, MS_REC | MS_SLAVE)
+        try namespace.call("isolate the mounts", SYS_mount, 0, "/", 0, Int(MS_REC | MS_SLAVE))
         try namespace.mount("tmpfs", at: Self.stage, options: "size=\(Self.diskSizeInGiB)g,mode=755")
         for folder in [Self.newRoot, Self.stage + "/common"] + plan.mounts.indices.map(Self.base) {
             try makeFolder(at: folder)
