@@ -15,7 +15,7 @@ postgresql:
   authentication:
     superuser: { username: postgres }
     replication: { username: replicator }
-  pg_hba: [host all all 127.0.0.0/8 trust, host replication all 127.0.0.0/8 trust]
+  pg_hba: [host all all all trust, host replication all all trust]
   basebackup: [no-sync]
   parameters:
     fsync: "off"
