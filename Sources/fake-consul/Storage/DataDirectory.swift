@@ -12,6 +12,7 @@ import FakeConsulLibC
 /// | `serf/` | the keys for gossip encryption and the known members, in Consul's format |
 /// | `raft/` | a server's log and snapshot, in our own format; see `RaftFiles` |
 /// | `raft/peers.json`, `raft/peers.info` | for a recovery, as in Consul; see `PeersFile` |
+/// | `.written/` | an empty marker for each file that a wipe may delete, because an agent of ours has written it |
 final class DataDirectory: AgentStorage {
     let path: String
     private var raft: RaftFiles?
@@ -92,7 +93,7 @@ final class DataDirectory: AgentStorage {
         try raft?.flush()
     }
 
-    /// Deletes all stored data except the agent's ID.
+    /// Deletes the data that agents of ours have stored, except the agent's ID. Other files stay, whatever their names.
     func wipe() throws(IOError) {
         try raft?.wipe()
         try removeRegistrations()
@@ -138,8 +139,7 @@ final class DataDirectory: AgentStorage {
     func registrations() throws(IOError) -> LocalFiles {
         var files = LocalFiles()
         for folder in [.services, .checks, .checkState, .serf] as [LocalFile.Folder] {
-            for name in try names(in: folder)
-            where folder != .serf || name.hasSuffix(".keyring") || name.hasSuffix(".snapshot") {
+            for name in try names(in: folder) where folder != .serf || Self.serfFiles.contains(name) {
                 files[folder][name] = try Files.read(path(of: folder) + "/" + name)
             }
         }
@@ -150,6 +150,8 @@ final class DataDirectory: AgentStorage {
 
         return files
     }
+
+    private static let serfFiles = ["local.keyring", "local.snapshot", "remote.keyring", "remote.snapshot"]
 
     /// The files to load from the top level of the directory.
     private static let topLevelFiles = [AgentTokens.fileName, LogFormat.markerFile, PeersFile.recoveryMarkerName]
@@ -164,27 +166,45 @@ final class DataDirectory: AgentStorage {
     func perform(_ file: LocalFile) throws(IOError) {
         switch file {
         case .write(let folder, let id, let content):
+            let name = folder.fileName(of: id)
+            // The marker comes first, so that a crash leaves no file of ours without one.
+            if !hasWritten(name, in: folder) {
+                try Files.makeDirectories(markerFolder, mode: 0o700)
+                closeDescriptor(try Files.open(marker(of: name, in: folder), O_WRONLY | O_CREAT))
+            }
+
             try Files.makeDirectories(path(of: folder), mode: 0o700)
-            try Files.replace(
-                path(of: folder) + "/" + folder.fileName(of: id),
-                with: content,
-                syncs: false
-            )
+            try Files.replace(path(of: folder) + "/" + name, with: content, syncs: false)
         case .remove(let folder, let id):
-            try Files.remove(path(of: folder) + "/" + folder.fileName(of: id))
+            try remove(folder.fileName(of: id), in: folder)
         }
     }
 
-    func removeRegistrations() throws(IOError) {
-        for folder in [.services, .checks, .checkState, .serf] as [LocalFile.Folder] {
-            for name in try names(in: folder) {
-                try Files.remove(path(of: folder) + "/" + name)
+    private func removeRegistrations() throws(IOError) {
+        for folder in LocalFile.Folder.allCases {
+            let candidates = folder == .data ? Self.topLevelFiles : try names(in: folder)
+            for name in candidates where hasWritten(name, in: folder) {
+                try remove(name, in: folder)
             }
         }
+    }
 
-        for name in Self.topLevelFiles {
-            try perform(.remove(.data, id: name))
+    private func remove(_ name: String, in folder: LocalFile.Folder) throws(IOError) {
+        try Files.remove(path(of: folder) + "/" + name)
+        if hasWritten(name, in: folder) {
+            try Files.remove(marker(of: name, in: folder))
         }
+    }
+
+    private var markerFolder: String { path + "/.written" }
+
+    private func marker(of name: String, in folder: LocalFile.Folder) -> String {
+        let file = folder == .data ? name : folder.rawValue + "/" + name
+        return markerFolder + "/" + file.replacing("/", with: "+")
+    }
+
+    private func hasWritten(_ name: String, in folder: LocalFile.Folder) -> Bool {
+        access(marker(of: name, in: folder), F_OK) == 0
     }
 
     /// Returns the names of the files in a folder, sorted by bytes. Incomplete files are left out.

@@ -197,6 +197,36 @@ struct HostPersistenceTests {
         again.close()
     }
 
+    @Test(arguments: [true, false])
+    func wipe_keepsTheFilesThatOthersHaveWritten(isReset: Bool) throws {
+        let hash = LocalFile.Folder.services.fileName(of: "other")
+        let names = [
+            "services/README.md", "services/" + hash, "checks/disk.sh", "checks/state/notes", "serf/old.keyring",
+            "acl-tokens.json",
+        ]
+        for name in names {
+            try Files.makeDirectories(Files.directory(of: folder.path + "/" + name), mode: 0o700)
+            folder.write([1], to: name)
+        }
+
+        // The files of an earlier process are ours too.
+        let earlier = try start()
+        _ = send("PUT", "/v1/agent/service/register", #"{"Name":"web","Check":{"TTL":"1h"}}"#, to: earlier)
+        earlier.close()
+
+        let host = try start()
+        defer { host.close() }
+        if isReset {
+            try host.reset()
+        } else {
+            host.wipe(0)
+        }
+
+        expectEqual(names.filter { folder.content($0) != [1] }, [])
+        try expectEqual(Files.names(in: folder.path + "/services").sorted(), [hash, "README.md"].sorted())
+        try expectEqual(Files.names(in: folder.path + "/checks").sorted(), ["disk.sh", "state"])
+    }
+
     @Test func reset_deletesStoredData() throws {
         let host = try start()
         _ = send("PUT", "/v1/kv/a", "1", to: host)

@@ -19,7 +19,7 @@ package protocol AgentStorage: AnyObject {
     /// Writes the buffered changes.
     func flush() throws(IOError)
 
-    /// Deletes all stored data except the agent's ID.
+    /// Deletes the data that it has stored, except the agent's ID.
     func wipe() throws(IOError)
 
     func close()
