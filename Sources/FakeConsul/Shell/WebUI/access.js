@@ -110,8 +110,23 @@ export function showIntentions(view) {
 }
 
 export function showTokens(view) {
+  const revealed = new Set();
   const show = view.addTable("tokens", (token) => token.AccessorID, {
-    Token: ({ Description, AccessorID }, cell) => putNameAndID(cell, Description, AccessorID),
+    Token: (token) => token.Description || "(no description)",
+    "Accessor ID": ({ AccessorID }, cell) => put(cell, "span", AccessorID, { class: "muted" }),
+    "Secret ID": ({ AccessorID, SecretID }, cell) => {
+      if (!SecretID || SecretID === "<hidden>") {
+        put(cell, "span", "needs acl:write", { class: "muted" });
+      } else if (revealed.has(AccessorID)) {
+        put(cell, "code", SecretID);
+      } else {
+        button(cell, "Show", () => {
+          revealed.add(AccessorID);
+          cell.replaceChildren();
+          put(cell, "code", SecretID);
+        });
+      }
+    },
     Policies: links(view, "policies", namesIn("Policies")),
     Roles: (token) => namesIn("Roles")(token).join(", "),
     Identities: ({ ServiceIdentities, NodeIdentities }, cell) => {
