@@ -24,6 +24,8 @@ VOLUME /consul/data
 EXPOSE 8300 8301 8301/udp 8302 8302/udp 8500 8600 8600/udp
 # The control address. Other machines can reach it only with -sim-addr and a token.
 EXPOSE 8400
+# `docker exec` runs as another user than the agent, so `fake-consul sim` needs the address.
+ENV CONSUL_SIM_ADDR=127.0.0.1:8400
 # An image cannot see its tag, so the build names the release. Empty for the default one.
 ARG CONSUL_VERSION=
 ENV CONSUL_SIM_CONSUL_VERSION=$CONSUL_VERSION

@@ -10,7 +10,7 @@
 #
 # The service is called `web`. Its instances are registered in Consul, and other containers can reach them.
 # For the web UI, open http://127.0.0.1:8400 and enter the token "secret".
-# `CONSUL_SIM_TOKEN=secret fake-consul sim status` also works outside the containers.
+# Outside the containers, run `fake-consul sim status -sim-addr 127.0.0.1:8400 -sim-token secret`.
 services:
   consul:
     build: ..

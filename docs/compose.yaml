@@ -8,7 +8,7 @@
 #     docker compose -f docs/compose.yaml logs app
 #
 # The application keeps working when a server is killed. For the web UI, open http://127.0.0.1:8400 and enter the token
-# "secret". `CONSUL_SIM_TOKEN=secret fake-consul sim status` also works outside the containers.
+# "secret". Outside the containers, run `fake-consul sim status -sim-addr 127.0.0.1:8400 -sim-token secret`.
 # Without the two -sim-* flags, the same command works with real Consul servers.
 services:
   consul-server-1: &server

@@ -12,7 +12,8 @@ struct DataBackup: Sendable {
     private static let maxRecords = 2_000
 
     static func take(of testbed: Testbed, completion: @escaping (Self) -> Void) {
-        testbed.send("GET", "/sim/v1/seed-data", token: testbed.state.managementToken, to: nil, within: .seconds(10)) {
+        let target = "/sim/v1/seed-data?only_files=true"
+        testbed.send("GET", target, token: testbed.state.managementToken, to: nil, within: .seconds(10)) {
             completion(Self(files: $0.json["files"] ?? .null))
         }
     }

@@ -345,6 +345,21 @@ def show_agent_ui(browser, cluster):
     )
 
 
+def show_secret(browser, cluster):
+    management = "00000000-0000-4000-8000-00000000c0de"
+    address = next(iter(cluster.agents.values()))
+    browser.open("http://%s/ui/#tokens" % address)
+    browser.find("th", "Accessor ID")
+    check("the secret is hidden", management not in browser.run("return document.body.innerText"))
+    browser.run(
+        "[...document.querySelectorAll('tr')].find(row => /Initial/.test(row.textContent))"
+        ".querySelector('button').click()"
+    )
+    browser.find("code", management)
+    journal = json.loads(send(cluster.sim_addr, "GET", "/sim/v1/journal"))
+    check("the journal lacks the web UI's reads", journal == [], journal)
+
+
 def find_among_many(browser, cluster):
     """Client agents of a large cluster share a box, except unhealthy ones and search matches."""
     browser.open("http://%s/" % cluster.sim_addr)
@@ -457,6 +472,12 @@ with tempfile.TemporaryDirectory() as folder, Browser() as browser:
         watch_upgrade(browser, paused)
         undo_random_fault(browser, paused)
         show_host_names(browser, paused)
+        check_console(browser)
+        browser.open("about:blank")
+
+    default_token = 'acl { tokens { default = "00000000-0000-4000-8000-00000000c0de" } }'
+    with Cluster(sys.argv[1], "-dev", "-sim-acl", "deny", "-hcl", default_token) as guarded:
+        show_secret(browser, guarded)
         check_console(browser)
         browser.open("about:blank")
 

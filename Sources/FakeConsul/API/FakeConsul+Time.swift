@@ -129,7 +129,7 @@ extension FakeConsul {
     package var blockedQueries: Int { world.cluster.requests.blockedClientCount }
 
     /// Restarts the simulation with only its seed data, and closes all client connections. The seed, the ports and the
-    /// configuration stay the same.
+    /// configuration stay the same. The indexes continue, so a running watch gets the new data.
     ///
     /// - Throws: ``FakeConsulError`` inside `simulate`, or if the seed data, which is read again, has become invalid.
     public func reset() throws(FakeConsulError) {

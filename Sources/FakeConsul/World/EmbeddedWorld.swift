@@ -137,6 +137,7 @@ final class EmbeddedWorld: WorldDriver {
                 return
             case .reset:
                 reset()
+                return perform(.respond(pending.id, SimWorldEndpoint.resetResponse(of: plan, at: now)))
             case .export(let target):
                 return ExporterScrape.run(target, on: self) { [weak self] in
                     self?.perform(.respond(pending.id, $0))
@@ -180,6 +181,7 @@ final class EmbeddedWorld: WorldDriver {
     private func reset() {
         requests.dropAll()
         requests.dropQuestions()
+        plan.indexBeforeReset = world.lastIndex
         world = World(plan, now: now)
     }
 }

@@ -12,6 +12,34 @@ extension World {
         }
     }
 
+    /// Returns true if the web UI loads one of its files or refreshes a view. Such requests would fill the journal.
+    func isReadOfWebUI(_ request: Request, at agent: Int) -> Bool {
+        guard request.method == .get else { return false }
+        guard !request.rawPath.hasPrefix("/v1/") else { return request.headers[.simWebUI] != nil }
+
+        let ui = cluster.agents[agent].configuration.ui
+        return ui.isEnabled && request.rawPath.hasPrefix(ui.contentPath)
+    }
+
+    /// Adds a request to the journal, with the name of its token, and the changed keys that its path doesn't name.
+    func recordStart(of request: Request, id: RequestID, at agent: Int) {
+        let journal = cluster.journal
+        journal.recordStart(request, id: id, at: agent, now: cluster.now)
+        guard !request.isFromHelper else { return }
+
+        if request.rawPath == "/v1/txn" || request.method == .delete && request.query.has("recurse") {
+            journal.recordKeyChanges(access(of: request, at: agent).operations.filter(\.writesKeys), of: id)
+        }
+
+        guard journal.contents != nil, cluster.agents[agent].requests.acl.isEnabled else { return }
+
+        let secret = KVKey(request.sentToken)
+        let tokens = cluster.serverAgents.lazy.compactMap { $0.server?.store.tables.acl.tokens[secret] }
+        if let token = tokens.first {
+            journal.recordToken(TokenName(accessorID: token.accessorID, description: token.description), of: id)
+        }
+    }
+
     /// Records what variations need to know about a request. A replay must find the same, so this ignores the journal.
     func updateFixtures(for request: Request, at agent: Int) {
         cluster.faults.fixtures.record(request, at: agent)

@@ -44,6 +44,8 @@ package final class World {
     /// The reason why the catalog was not that of a copy's source or of the seed data at that time, or why a watch
     /// could not start, if any.
     package private(set) var startError: String?
+    /// What the world has loaded from its seed data and what it has skipped, as lines for the user.
+    package let seedDataSummary: [String]
     /// Receives every input before it takes effect.
     private(set) var recorder: Recorder?
     /// Replicates an input to all processes that share this world. Nil if there is only one process.
@@ -91,7 +93,10 @@ package final class World {
             mesh: .complete,
             isMultiProcess: plan.isMultiProcess
         )
+        cluster.indexBeforeReset = plan.indexBeforeReset
         readyAt = now
+        let hasData = plan.agents.first?.durable?.isEmpty == false
+        seedDataSummary = plan.agents.first?.configuration.simulation.seedData?.summary(serversHaveData: hasData) ?? []
         cluster.addObserver { [history] in history.record($1, in: $0) }
         api = HTTPAPI(cluster: cluster, router: Self.router)
         dns = DNSResponder(cluster: cluster)
@@ -145,6 +150,11 @@ package final class World {
 
         history.begin(cluster)
         recorder = plan.recording.map { Recorder(plan, $0, of: cluster) }
+    }
+
+    /// The highest Raft index so far, which the world after a reset continues.
+    package var lastIndex: UInt64 {
+        cluster.serverAgents.reduce(cluster.indexBeforeReset) { max($0, $1.server?.raft.log.lastIndex ?? 0) }
     }
 
     /// Switches to another cluster that has the same agents. No wire rules may be active.
@@ -320,6 +330,9 @@ package final class World {
         }
 
         var request = request
+        if request.headers[.simWebUI] != nil {
+            request.userAgent = Request.forwardedUserAgent
+        }
         if !request.isRouted, let name = socketClients[agent], !request.isOwn,
             request.remoteAddress != Request.inProcessAddress
         {
@@ -336,8 +349,10 @@ package final class World {
             return cluster.effects.append(.hangUp(id, .reset, Response()))
         }
 
-        cluster.journal.recordStart(request, id: id, at: agent, now: cluster.now)
-        if agent < Instance.first {
+        if agent >= Instance.first {
+            cluster.journal.recordStart(request, id: id, at: agent, now: cluster.now)
+        } else if !isReadOfWebUI(request, at: agent) {
+            recordStart(of: request, id: id, at: agent)
             updateFixtures(for: request, at: agent)
         }
         if request.isFromHelper, request.method != .get, !cluster.faults.isPartOfRun, !cluster.isMultiProcess {

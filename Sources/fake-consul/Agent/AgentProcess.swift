@@ -91,19 +91,15 @@ final class AgentProcess {
             writeLog(.warn, warning)
         }
 
+        host.world.seedDataSummary.forEach(ConfigurationLoader.printSeedNote)
         warnAboutRealConsulFiles()
         host.onListen = { [weak self] in self?.register() }
         register()
     }
 
     private func register() {
-        let entry = SimulationRegistry.Entry(
-            address: host.listeners.controlAddress,
-            agents: host.plan.agents.indices.flatMap(host.listeners.apiAddresses),
-            seedData: configuration.seedDataPath ?? "",
-            dataDirectory: host.storage.isEmpty ? "" : configuration.identity.dataDirectory
-        )
-        registration.publish(entry)
+        let directory = host.storage.isEmpty ? "" : configuration.identity.dataDirectory
+        registration.publish(SimulationRegistry.Entry(host, dataDirectory: directory))
     }
 
     private static func makeHost(

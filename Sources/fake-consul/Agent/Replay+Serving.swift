@@ -19,6 +19,10 @@ extension Replay {
         let agents = try FakeConsul.listen(host, port: port)
         host.closeListenersOfUnavailableAgents()
 
+        let registration = SimulationRegistry.Registration()
+        registration.publish(SimulationRegistry.Entry(host))
+        defer { registration.remove() }
+
         let signals = SignalSource([SIGINT, SIGTERM], on: loop) { _ in loop.stop() }
         ready(agents, host.listeners.controlAddress)
         loop.run()

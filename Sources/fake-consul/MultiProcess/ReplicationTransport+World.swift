@@ -5,7 +5,7 @@ import FakeConsul
 /// Replaces the host's world when this process joins other processes, resynchronizes with them or is reset.
 extension ReplicationTransport {
     /// Replaces the current world with an empty one. Pending client requests get their responses from the new world.
-    func enterWorld(seed: UInt64, at time: Instant) {
+    func enterWorld(seed: UInt64, at time: Instant, indexBeforeReset: UInt64 = 0) {
         if mode == .replaying {
             // Reset the clients' connections, because the peers may already have executed their requests.
             for agent in host.plan.agents.indices {
@@ -22,7 +22,10 @@ extension ReplicationTransport {
             previousAgents = Array(host.ownAgents)
         }
 
-        host.replaceWorld(with: World(sharedWithSeed: seed, recording: host.plan.recording, now: time))
+        let recording = host.plan.recording
+        host.replaceWorld(
+            with: World(sharedWithSeed: seed, recording: recording, now: time, indexBeforeReset: indexBeforeReset)
+        )
         firstAgent = .max
         deferredProbes = [:]
         host.clock.replace(with: VirtualClock(realTime: host.loop.clock.now, virtualTime: max(time, host.now)))
@@ -55,7 +58,7 @@ extension ReplicationTransport {
 
         host.cancelPendingWork()
         host.wipeStorage()
-        enterWorld(seed: seed, at: time)
+        enterWorld(seed: seed, at: time, indexBeforeReset: host.world.lastIndex)
 
         for (process, agents) in all {
             try? host.world.apply(.input(.processJoined(process: process, agents)), at: time)

@@ -19,9 +19,9 @@ private enum SaveCommand {
         let folder = try call.requiredArgument("a folder")
         guard !folder.isEmpty else { throw CommandError("FOLDER: must not be empty") }
 
-        let existing = try Files.names(in: folder).filter { !$0.hasPrefix(".") }
-        guard existing.isEmpty || call.isOn("force") else {
-            throw CommandError("\(folder) is not empty. Choose a new folder, or pass -force to overwrite files in it")
+        let earlier = try earlierFiles(in: folder)
+        guard earlier.isEmpty || call.isOn("force") else {
+            throw CommandError("\(folder) has the data of an earlier save. To replace that data, pass -force")
         }
 
         let export = try call.read("seed-data")
@@ -29,21 +29,22 @@ private enum SaveCommand {
         for name in names {
             guard let content = export["files"]?[name] else { throw CommandError("The response lacks \(name)") }
             // An empty list must replace the data of an earlier save.
-            if content != .array([]) || existing.contains(name) {
+            if content != .array([]) || earlier.contains(name) {
                 files.append((name, Array((content.prettyJSON + "\n").utf8)))
             }
         }
 
-        let others = existing.filter { !names.contains($0) }
         do throws(FormatError) {
-            try ConfigurationLoader.checkSeedData(at: folder, with: files, release: export.text("consul_version"))
+            let size = files.reduce(0) { $0 + $1.bytes.count }
+            try ConfigurationLoader.checkSeedSize(size, count: files.count, of: folder)
         } catch {
-            let advice = others.isEmpty ? "" : " with its other files. Choose a new folder"
-            throw CommandError("Nothing was saved, because \(folder) would be invalid\(advice).\n\(error.message)")
+            throw CommandError("Nothing was saved, because the folder could not be loaded.\n\(error.message)")
         }
-        try write(files, to: folder)
 
         let saved = files.map(\.name)
+        let list = (name: ConfigurationLoader.savedFileList, bytes: Array(saved.map { $0 + "\n" }.joined().utf8))
+        try write([list] + files, to: folder)
+
         let omitted = export.list("omitted")
         if call.isJSON {
             let list = JSONValue.array(saved.map(JSONValue.string))
@@ -52,10 +53,24 @@ private enum SaveCommand {
             Terminal.print("Saved to \(folder): " + saved.joined(separator: ", "))
             omitted.forEach { Terminal.print("Not saved: " + $0.text) }
         }
-        if !others.isEmpty {
-            let list = abbreviated(others) { $0 }
-            Terminal.printError("Warning: the folder's other files also load, and can override saved data: " + list)
+    }
+
+    /// Returns the files that an earlier save has written to a folder.
+    ///
+    /// - Throws: `CommandError` if the folder has other files, which a save would replace or be loaded with.
+    private static func earlierFiles(in folder: String) throws -> [String] {
+        let present = try Files.names(in: folder).filter { !$0.hasPrefix(".") }
+        let list = try Files.read(folder + "/" + ConfigurationLoader.savedFileList, limit: 1 << 10)
+        let own = String(decoding: list ?? [], as: UTF8.self).split(separator: "\n").map { String($0) }
+
+        // A saved folder may have got files that are never loaded, such as a README.
+        let relevant = list == nil ? present : try ConfigurationLoader.seedFileNames(at: folder)
+        let others = relevant.filter { !own.contains($0) || !names.contains($0) }
+        guard others.isEmpty else {
+            let files = abbreviated(others) { GoQuote.quote($0) }
+            throw CommandError("\(folder) has files that `sim save` didn't write: \(files). Choose a new folder")
         }
+        return relevant
     }
 
     /// Writes all files before it replaces any, so that a full disk changes nothing. It follows no symbolic links.

@@ -61,12 +61,11 @@ extension Subcommand {
         let simulation = try call.simulation
         var lines = ["Reset the simulation at \(simulation.address): removed its data, faults and journal"]
         if !simulation.dataDirectory.isEmpty {
-            lines.append("Emptied the data directory \(simulation.dataDirectory)")
+            lines.append("Removed the agents' files from the data directory \(simulation.dataDirectory)")
         }
-        if !simulation.seedData.isEmpty {
-            lines.append("Loaded the seed data from \(simulation.seedData)")
+        try call.report("POST", "/sim/v1/reset") { response in
+            lines + response.list("seed_data").map { "Seed data: " + $0.text }
         }
-        try call.report("POST", "/sim/v1/reset") { _ in lines }
     }
 
     private static func clock(_ call: CommandCall) throws {

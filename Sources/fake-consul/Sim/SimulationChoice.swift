@@ -2,7 +2,7 @@
 
 import FakeConsul
 
-/// Chooses the simulation for `sim`, once for each process.
+/// Chooses the simulation for `sim`, once for each process. Without an address, it only chooses one of the user's own.
 enum SimulationChoice {
     private static let registered = SimulationRegistry.entries
     private static let addressFromEnvironment = Result { () throws(CommandError) in try readEnvironment() }
@@ -18,7 +18,7 @@ enum SimulationChoice {
     private static func readEnvironment() throws(CommandError) -> String {
         let agent = Environment["CONSUL_HTTP_ADDR"] ?? ""
         let isAgent = { (listener: String) in SimulationRegistry.reaches(agent, listener) }
-        var owners = agent.isEmpty ? [] : registered.filter { $0.agents.contains(where: isAgent) }.map(\.address)
+        let owners = agent.isEmpty ? [] : registered.filter { $0.agents.contains(where: isAgent) }.map(\.address)
 
         if let address = Environment["CONSUL_SIM_ADDR"], !address.isEmpty {
             let named = registered.first { SimulationRegistry.reaches(address, $0.address) }
@@ -33,17 +33,11 @@ enum SimulationChoice {
 
         guard !agent.isEmpty else { return try onlySimulation() }
 
-        // A replay is not registered, and neither is a simulation in a container or of another user.
-        if owners.isEmpty {
-            owners = RunningSimulation.addresses().filter {
-                RunningSimulation(at: $0).listeners.contains(where: isAgent)
-            }
-        }
         guard owners.count == 1 else {
             let count = owners.isEmpty ? "no" : "more than one"
             throw CommandError(
                 """
-                CONSUL_HTTP_ADDR is \(agent), but \(count) simulation has an agent there.
+                CONSUL_HTTP_ADDR is \(agent), but \(count) simulation of yours has an agent there.
                 Unset it, or name the simulation with -sim-addr or CONSUL_SIM_ADDR.
                 """
             )
@@ -51,35 +45,27 @@ enum SimulationChoice {
         return owners[0]
     }
 
-    /// The address of the only simulation on the default ports. Fails if there are several, because the command could
-    /// disrupt another user's simulation.
+    /// The address of the user's only simulation on the default ports. Those on other ports belong to tests.
     private static func onlySimulation() throws(CommandError) -> String {
-        let found = RunningSimulation.addresses()
+        let found = AgentConfiguration.controlPorts.compactMap { port -> [String]? in
+            let address = "127.0.0.1:\(port)"
+            let entry = registered.first { SimulationRegistry.reaches(address, $0.address) }
+            return entry.map { [address, $0.agents.first ?? ""] }
+        }
         if found.count == 1 {
-            return found[0]
+            return found[0][0]
         }
 
         guard !found.isEmpty else {
             throw CommandError(
                 """
-                No simulation is running on ports 8400 to 8409.
-                Start one with `fake-consul agent -dev`, or set CONSUL_SIM_ADDR to the address that the agent printed.
+                No simulation of yours is running on ports 8400 to 8409. Start one with `fake-consul agent -dev`.
+                To use the simulation of another user or in a container, name it with -sim-addr or CONSUL_SIM_ADDR.
                 """
             )
         }
 
-        let rows = found.map { RunningSimulation(at: $0) }.map { simulation in
-            let first = simulation.agents.prefix(5)
-            let rest = simulation.agents.dropFirst(5)
-            let names = first.joined(separator: ", ") + (rest.isEmpty ? "" : " and \(rest.count) more")
-            return [
-                simulation.address,
-                simulation.http,
-                names.isEmpty ? "(busy, or requires a token)" : names,
-            ]
-        }
-
-        let table = Terminal.table([["Address", "HTTP", "Agents"]] + rows).joined(separator: "\n")
+        let table = Terminal.table([["Address", "HTTP"]] + found).joined(separator: "\n")
         throw CommandError(
             """
             Several simulations are running:

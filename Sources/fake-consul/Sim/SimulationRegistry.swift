@@ -3,8 +3,8 @@
 import FakeConsul
 import FakeConsulLibC
 
-/// The user's running simulations, so that `sim` can find the simulation of an agent. It can't ask the agent, which may
-/// have crashed or be a real Consul.
+/// The user's running simulations, among which `sim` chooses if it has no address. It can't ask an agent, which may
+/// have crashed, be a real Consul, or belong to another user.
 ///
 /// Each process keeps a locked file with its addresses. A file without a lock is that of a killed process.
 enum SimulationRegistry {
@@ -13,7 +13,6 @@ enum SimulationRegistry {
         var address: String
         /// The HTTP and HTTPS addresses of the agents.
         var agents: [String] = []
-        var seedData = ""
         var dataDirectory = ""
     }
 
@@ -34,7 +33,7 @@ enum SimulationRegistry {
             let draft = "\(folder)/.\(name)"
             guard let descriptor = try? Files.open(draft, O_WRONLY | O_CREAT | O_EXCL) else { return }
 
-            let fields = [entry.address, entry.seedData, entry.dataDirectory] + entry.agents
+            let fields = [entry.address, entry.dataDirectory] + entry.agents
             flock(descriptor, LOCK_EX)
             try? Files.write(descriptor, JSONValue.array(fields.map(JSONValue.string)).json, draft)
             try? Files.rename(draft, to: "\(folder)/\(name)")
@@ -77,9 +76,9 @@ enum SimulationRegistry {
             }
 
             guard name.hasPrefix(network), let bytes = try? Files.read(path, limit: 4 << 20),
-                let fields = JSONValue.reading(bytes)?.elements.map(\.text), fields.count >= 3
+                let fields = JSONValue.reading(bytes)?.elements.map(\.text), fields.count >= 2
             else { return nil }
-            return Entry(address: fields[0], agents: Array(fields[3...]), seedData: fields[1], dataDirectory: fields[2])
+            return Entry(address: fields[0], agents: Array(fields[2...]), dataDirectory: fields[1])
         }
     }
 
@@ -97,5 +96,16 @@ enum SimulationRegistry {
             ["", "localhost", "0.0.0.0"].contains(target.host.lowercased()) ? ["127.0.0.1", "::1"] : [target.host]
         let isWildcard = ["0.0.0.0", "::"].contains(own.host)
         return hosts.contains(own.host) || isWildcard && IPAddress(hosts[0])?.isLoopback == true
+    }
+}
+
+extension SimulationRegistry.Entry {
+    /// Describes a host that is listening.
+    init(_ host: Host, dataDirectory: String = "") {
+        self.init(
+            address: host.listeners.controlAddress,
+            agents: host.plan.agents.indices.flatMap(host.listeners.apiAddresses),
+            dataDirectory: dataDirectory
+        )
     }
 }

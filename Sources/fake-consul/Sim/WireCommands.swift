@@ -177,6 +177,18 @@ extension Subcommand {
         return JSONValue.object([("match", .object(conditions)), (name, value)]).json
     }
 
+    /// Describes a request's client and its token: `127.0.0.1:50412 curl/8.5.0 with token 1b3f0c52 "router"`.
+    private static func sender(of request: JSONValue) -> String {
+        let parts = ["process", "client", "user_agent"].map { request.text($0).shortened(to: 60) }
+        let client = parts.filter { !$0.isEmpty }.joined(separator: " ")
+        guard request["token"] != nil else { return client }
+        guard let accessor = request["token_accessor"]?.text else { return client + " with an unknown token" }
+
+        let description = request.text("token_description").shortened(to: 60)
+        return "\(client) with token \(accessor.prefix(8))"
+            + (description.isEmpty ? "" : " " + GoQuote.quote(description))
+    }
+
     private static func entry(_ value: JSONValue) -> String {
         let query = value.text("query")
         let path = value.text("path") + (query.isEmpty ? "" : "?" + query)
@@ -185,6 +197,7 @@ extension Subcommand {
         var line = "\(head) \(path) \(status)"
         line += value["duration"].map { " \($0.text)" } ?? ""
         line += value["rule"].map { " rule \($0.text)" } ?? ""
+        line += " from " + sender(of: value)
 
         let reason = value.text("explanation")
         if !reason.isEmpty, reason != "wire rule " + value.text("rule") {

@@ -263,32 +263,6 @@ struct HostListeningTests {
         }
     }
 
-    /// A program that does not respond in time counts as a busy simulation.
-    @Test func runningSimulations_areDistinguishedFromOtherPrograms() throws {
-        let open = try RunningHost(["-http-port=0", "-sim-servers=2"])
-        let guarded = try RunningHost(["-http-port=0", "-sim-addr=0.0.0.0:0", "-sim-token=secret"])
-        let simulations = [open, guarded].compactMap { $0.onLoop { $0.listeners.controlAddress } }
-        let stranger = try TestHTTPServer()
-
-        // A busy simulation accepts connections, but does not respond yet.
-        let busy = try ListenAddress.tcp(ip: "127.0.0.1", port: 0).open()
-        defer { closeDescriptor(busy) }
-        let silent = try require(SocketAddress(boundTo: busy)).text
-        let others = ["127.0.0.1:1", "127.0.0.1:\(stranger.port)", "127.0.0.1:\(open.ports[0])"]
-        expectEqual(RunningSimulation.addresses(among: others + simulations, timeout: .unlimited), simulations)
-        expectEqual(RunningSimulation.addresses(among: [silent], timeout: .milliseconds(50)), [silent])
-
-        let found = simulations.map { RunningSimulation(at: $0, timeout: .unlimited) }
-        expectEqual(found[0].agents, ["s1", "s2"])
-        expectEqual(found[0].http, "127.0.0.1:\(open.ports[0])")
-        expect(found[1].agents.isEmpty)
-
-        stranger.stop()
-        for one in [open, guarded] {
-            one.stop()
-        }
-    }
-
     @Test func largeCluster_listensOnDemand() throws {
         let served = try RunningHost(["-http-port=0", "-sim-clients=60"])
         expectEqual(served.ports.count, 51)

@@ -68,6 +68,7 @@ struct LocalAgentUseTests {
         expectEqual(["blue", "web-2", "web-4"].map { first.contains($0) }, [true, true, true], first)
         let second = try await agent(flags, show)
         expectEqual(["green", "web-2", "web-4"].map { second.contains($0) }, [true, true, false], second)
+        expect(second, contains: "skipping 1 key: color (kv.json), because the data directory has data")
     }
 
     @Test(.enabled(if: TestSystem.hasProgram("curl"), "needs curl"))
@@ -96,7 +97,8 @@ struct LocalAgentUseTests {
                 "Checks": [{"Name": "up"}, {"Name": "ready", "ServiceID": "sql"}]}'
             put session/create '{}'
             dump > before
-            mkdir saved; echo mine > mine; ln -s ../mine saved/kv.json
+            "$0" sim save saved
+            echo mine > mine; ln -sf ../mine saved/kv.json; echo Notes > saved/README.md
             "$0" sim save saved
             "$0" sim save saved -force
             """#
@@ -107,7 +109,7 @@ struct LocalAgentUseTests {
             functions + changes
         )
         output += try await agent(flags + "saved", functions + "dump > after; diff before after && echo Equal")
-        for text in ["saved is not empty", "Not saved: 1 session", "Equal"] {
+        for text in ["saved has the data of an earlier save", "Not saved: 1 session", "Equal"] {
             expect(output, contains: text)
         }
         expect(!output.contains("curl:"), output)
@@ -116,17 +118,70 @@ struct LocalAgentUseTests {
     }
 
     @Test(arguments: [
+        ("mkdir -p s/kv; echo 1 > s/kv/old", "kv"),
+        ("mkdir s; echo '[1]' > s/roles.json", "roles.json"),
+        (#""$0" sim save s; echo '[1]' > s/roles.json"#, "roles.json"),
+        (#""$0" sim save s; mkdir s/kv; echo 1 > s/kv/old"#, "kv/old"),
+    ])
+    func save_changesNothing_inAFolderWithOtherFiles(setup: String, name: String) async throws {
+        let script = setup + #"; cp -r s copy; "$0" kv put a 1; "$0" sim save s -force; diff -r s copy && echo Equal"#
+        let output = try await agent("-dev -log-level err", script)
+        expect(output, contains: "s has files that `sim save` didn't write: \"\(name)\"")
+        expect(output, contains: "Equal")
+    }
+
+    @Test func saveIntoTheSeedFolder_loadsAsItWasSaved() async throws {
+        _ = try await agent("-dev -log-level err", #""$0" kv put old 1; "$0" sim save s"#)
+        let script = #""$0" kv delete old; "$0" sim save s -force; "$0" sim reset; "$0" kv get old"#
+        let output = try await agent("-dev -log-level err -sim-seed-data s", script)
+        expect(output, contains: "Reset the simulation")
+        expect(output, contains: "No key exists at: old")
+    }
+
+    @Test func reset_reportsItsFiles_andWakesAWatch() async throws {
+        try FileManager.default.createDirectory(atPath: folder.path + "/s/kv", withIntermediateDirectories: true)
+        folder.write(Array("blue".utf8), to: "s/kv/color")
+        let script = #"""
+            for number in $(seq 20); do "$0" kv put color $number > /dev/null; done
+            exec 3< <("$0" watch -type key -key color -shell=false sh -c 'tr -d " \n"; echo'); watch=$!
+            read first <&3
+            printf red > s/kv/color; touch s/kv/.env
+            "$0" sim reset
+            read -t 120 second <&3; echo "$second"; kill $watch
+            """#
+        let output = try await agent("-dev -log-level err -sim-seed-data s", script)
+        expect(output, contains: "fake-consul: seed data: loaded 1 key: color (kv/color)")
+        expect(output, contains: "Seed data: loaded 1 key: color (kv/color)")
+        expect(output, contains: #"Seed data: skipping "s/kv/.env", because hidden"#)
+        expect(output, contains: #""Value":"cmVk""#)
+    }
+
+    /// A simulation whose file is missing in the user's folder looks like that of another user.
+    @Test func sim_choosesNoSimulationOfAnotherUser() async throws {
+        let script = #"""
+            address=$CONSUL_SIM_ADDR; unset CONSUL_SIM_ADDR
+            rm $(grep -lF "\"$CONSUL_HTTP_ADDR\"" /tmp/fake-consul-$(id -u)/*)
+            "$0" sim reset
+            CONSUL_HTTP_ADDR= "$0" sim seed 2>&1 | grep -qF $address || echo Not chosen
+            """#
+        let output = try await agent("-dev -log-level err -dns-port -1 -http-port \(try freePort())", script)
+        expect(output, contains: "but no simulation of yours has an agent there")
+        expect(output, contains: "Not chosen")
+    }
+
+    @Test(arguments: [
         (#"unset CONSUL_SIM_ADDR; "$0" sim crash leader && "$0" sim reset"#, "Reset the simulation at 127.0.0.1:"),
         (
             #"CONSUL_SIM_ADDR= CONSUL_HTTP_ADDR=http://localhost:${CONSUL_HTTP_ADDR#*:}/ "$0" sim advance 1s"#,
             "Advanced"
         ),
-        (#"CONSUL_SIM_ADDR= CONSUL_HTTP_ADDR=192.0.2.1:8500 "$0" sim reset"#, "no simulation has an agent there"),
+        (#"CONSUL_SIM_ADDR= CONSUL_HTTP_ADDR=192.0.2.1:8500 "$0" sim reset"#, "no simulation of yours has an agent"),
         (#""$0" run -- env CONSUL_SIM_ADDR=$CONSUL_SIM_ADDR "$0" sim reset"#, "belongs to the simulation at"),
         (#""$0" kv put -token anonymous a blue 2> /dev/null; "$0" sim journal"#, "(Permission denied"),
         (#""$0" sim wire '{"action": {"status": 500}}'"#, #"{"respond": "#),
         (#""$0" sim wire '{"action": "respond", "status": 500}'"#, #"{"respond": "#),
-        (#"mkdir s; echo | tee s/a > s/a~; "$0" run -sim-seed-data s -- true"#, #""s/a~", because it is a backup"#),
+        (#"mkdir -p s/kv; echo | tee s/kv/a > s/kv/a~; "$0" run -sim-seed-data s -- true"#, #"a~", because backups"#),
+        (#""$0" kv put a 1; "$0" sim journal | sed -E 's/.* (from 127.0.0.1):.* with token .{8}/\1/'"#, #"1 "Initial"#),
         (#"echo '{"domain": "a"}' > a.json; "$0" run -sim-seed-data a.json -- true"#, "sets domain for the agents"),
         (#"echo '{}' > a.json; "$0" scenario run leader-loss -seed-data a.json"#, "a.json has no data"),
         (

@@ -153,7 +153,16 @@ struct MultiProcessTests {
             try member.waitFor("127.0.0.1", to: "GET /v1/status/leader")
         }
 
-        try members[0].waitFor("true", to: "PUT /v1/kv/a")
+        func index(of key: String) throws -> Int {
+            let pairs = JSONValue.reading(Array(try members[0].sendRequest("GET /v1/kv/" + key).utf8))
+            return try require(Int(pairs?.elements.first?.text("ModifyIndex") ?? ""))
+        }
+
+        for _ in 0..<20 {
+            try members[0].waitFor("true", to: "PUT /v1/kv/a?flags=1")
+            try members[0].waitFor("true", to: "PUT /v1/kv/a")
+        }
+        let before = try index(of: "a")
         try expect(members[1].sendRequest("PUT /v1/agent/reload").isEmpty)
         try expect(members[2].sendRequest("POST /sim/v1/reset", isControl: true), contains: "now")
 
@@ -164,6 +173,7 @@ struct MultiProcessTests {
 
         try members[1].waitFor("true", to: "PUT /v1/kv/b")
         try members[2].waitFor("\"b\"", to: "GET /v1/kv/?keys")
+        try expectGreaterThan(index(of: "b"), before)
     }
 
     @Test func process_rejectsChanges_whenItHasNoMajority() throws {

@@ -93,7 +93,7 @@ struct SeedDataTests {
             "api.json": #"{"ID": "api-1", "Name": "api", "Meta": {"a_b": "c"}, "Check": {"TTL": "1h"}}"#,
             "disk.json": #"{"Name": "disk", "TTL": "1h"}"#,
             "rds.json": #"{"Node": "rds", "Address": "192.0.2.1", "Service": {"Service": "sql"}}"#,
-            "config/data.yml": "a: 1",
+            "kv/config/data.yml": "a: 1",
             "kv/app.json": #"{"name": "value"}"#,
         ]
         for (name, text) in files {
@@ -128,6 +128,7 @@ struct SeedDataTests {
     @Test(arguments: [
         ("", "x.json: the file is empty"),
         (#"{"SecretID": "dev"}"#, "must be a UUID"),
+        (#"{"SecretID": "\#(ACLToken.simulationSecret)"}"#, "would replace the initial management token"),
         (#"{"SecretID": "anonymous", "Policies": [{"Name": "none"}]}"#, "x.json: No such ACL policy"),
         (#"[{"Name": "a", "Rules": ""}, {"Name": "a", "Rules": ""}]"#, "x.json: entry 2: "),
         (#"{"Kind": "service-router", "Name": "web"}"#, "does not permit advanced routing"),
@@ -151,6 +152,65 @@ struct SeedDataTests {
             try await expectEqual(consul.kv.list().map(\.text), ["red"])
             try await expectEqual(consul.health.instances(of: "new").count, 1)
         }
+    }
+
+    private func world(clients: Int = 0) throws -> TestWorld {
+        TestWorld(WorldPlan(try FakeConsul.configuration(for: .init(clients: clients, seedData: folder.path)), seed: 1))
+    }
+
+    @Test func summary_saysWhatEachFileHasBecome() throws {
+        write(#"{"Name": "shop", "Port": 8080}"#, to: "app.json")
+        write(#"[{"key": "color"}]"#, to: "later.json")
+        write(#"key "a" { policy = "read" }"#, to: "reader.hcl")
+        write(#"key "a" { policy = "read" }"#, to: "web.policy")
+
+        let world = try world()
+        let lines = world.world.seedDataSummary.map { $0.replacing(folder.path + "/", with: "") }
+        expectEqual(
+            lines,
+            [
+                "loaded 1 key: color (later.json)",
+                "skipping 1 key: color (kv.json), because a later one has the same name",
+                "loaded 3 services: shop (app.json), db (db.json), web (web.hcl)",
+                "loaded 1 setting: datacenter (db.json)",
+                #"skipping "README.md", "web.policy", because only .hcl and .json files are loaded outside the "#
+                    + "subfolder kv",
+                "db.json sets datacenter for the agents. To load it as a key, move it into the subfolder kv",
+                "skipping reader.hcl, because ACLs are disabled",
+            ]
+        )
+        try expectEqual(world.json("/v1/kv/?keys").elements.map(\.text), ["color"])
+    }
+
+    @Test(arguments: [0, 1])
+    func seededService_becomesAnInstance_whenItIsScaled(clients: Int) throws {
+        let check = #"check { http = "http://192.0.2.1/"  interval = "1s" }"#
+        write(#"service { name = "sql"  id = "main"  tags = ["a"]  port = 5432  \#(check) }"#, to: "sql.hcl")
+        let world = try world(clients: clients)
+        let agent = world.cluster.agents[clients].name
+        func inject(_ fault: String) -> String {
+            let text = world.send("POST", "/sim/v1/faults", fault, at: agent)?.text ?? ""
+            world.advance(by: .seconds(30))
+            return text
+        }
+        func healthy() throws -> [String] {
+            let entries = try world.json("GET", "/v1/health/service/sql?passing&tag=a", at: agent).elements
+            return entries.compactMap { $0["Service"]?.text("ID") }.sorted()
+        }
+
+        let crash = #"{"kind": "crash", "selector": "sql"}"#
+        expect(inject(crash), contains: "use `sim scale sql 1`")
+        expectEqual(try healthy(), [])
+
+        expect(inject(#"{"kind": "scale", "service": "sql", "count": 1}"#), contains: "sql-1")
+        expectEqual(try healthy(), ["main"])
+        let listed = try world.json("GET", "/v1/catalog/service/sql", at: agent).elements
+        expectEqual(listed.map { $0.text("ServicePort") }, ["7380"])
+        _ = inject(#"{"kind": "scale", "service": "sql", "count": 2}"#)
+        _ = inject(#"{"kind": "restart", "selector": "\#(agent)"}"#)
+        expectEqual(try healthy(), ["main", "sql-2"])
+        _ = inject(crash)
+        expectEqual(try healthy(), [])
     }
 
     @Test func scenario_findsTheFolderBesideItsFile() throws {

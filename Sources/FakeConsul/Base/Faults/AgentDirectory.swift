@@ -48,6 +48,8 @@ struct AgentDirectory: Sendable {
     var hasACLs = false
     /// The datacenters of each service that has had instances, even if it was scaled to zero.
     var serviceDatacenters: [String: [String]] = [:]
+    /// The definitions of the seed data's services that no instance has taken over.
+    var seededServices: ArraySlice<JSONValue> = []
     /// Returns the reason why a node or service of a copy can't be selected; nil for other names.
     var reasonForNoFaults: @Sendable (_ name: String) -> String? = { _ in nil }
 
@@ -230,6 +232,15 @@ struct SelectorResolver {
         case .named(let name), .machine(let name):
             if let reason = directory.reasonForNoFaults(name) {
                 throw FakeConsulError("\(selector.description): \(reason)")
+            }
+
+            let seeded = directory.seededServices
+            if let service = seeded.first(where: { $0.text("name") == name || $0.text("id") == name })?.text("name") {
+                let count = seeded.count { $0.text("name") == service }
+                throw FakeConsulError(
+                    "\(name) is only a registration from the seed data, which has no process; "
+                        + "to run it as a simulated instance, use `sim scale \(service) \(count)`"
+                )
             }
         default:
             break

@@ -5,7 +5,7 @@ extension Request {
     static let helperUserAgent = "fake-consul-helper"
     /// The user agent of the simulation's own requests, such as those of a scenario's steps.
     package static let internalUserAgent = "fake-consul-internal"
-    /// The user agent recorded for requests that are forwarded through the simulation's API.
+    /// The user agent recorded for the web UI's requests, and others that are forwarded through the simulation's API.
     static let forwardedUserAgent = "web UI"
     static let healthCheckUserAgent = "Consul Health Check"
 

@@ -144,3 +144,18 @@ extension DataOperation {
         }
     }
 }
+
+extension PathPattern {
+    /// Returns true if the pattern matches the path of a key that an operation changes, such as `/v1/kv/color`.
+    func covers(_ change: DataOperation) -> Bool {
+        guard let key = change.key else { return false }
+
+        let path = Array("/v1/kv/".utf8) + key.bytes
+        guard case .deleteKeys = change else { return matches(path) }
+
+        switch self {
+        case .exact(let text), .prefix(let text), .glob(let text): return matches(path) || text.utf8.starts(with: path)
+        case .anyOf(let patterns): return patterns.contains { $0.covers(change) }
+        }
+    }
+}

@@ -387,6 +387,14 @@ final class Journal {
         }
     }
 
+    func recordKeyChanges(_ changes: [DataOperation], of id: RequestID) {
+        update(id) { $0.keyChanges = changes }
+    }
+
+    func recordToken(_ name: TokenName, of id: RequestID) {
+        update(id) { $0.tokenName = name }
+    }
+
     func recordFiltered(_ id: RequestID) {
         update(id) { $0.isFiltered = true }
     }

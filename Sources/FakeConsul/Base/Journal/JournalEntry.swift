@@ -35,6 +35,8 @@ public struct JournalEntry: Sendable, Hashable {
     package let options: Options
     /// A fingerprint that distinguishes tokens without revealing them; nil if the request had no token.
     public let token: String?
+    /// See `JournalRecord.tokenName`.
+    let tokenName: TokenName?
     /// How long the request waited for a leader.
     package let heldFor: Duration
     /// How long the request waited as a blocking query; nil if it did not wait.
@@ -110,6 +112,7 @@ public struct JournalEntry: Sendable, Hashable {
         rawQuery = Redaction.query(record.query)
         options = Options(QueryParameters.parse(record.query))
         token = record.token.isNone ? nil : record.token.text
+        tokenName = record.tokenName
         heldFor = record.heldFor
         blockedFor = record.parkedAt == nil ? nil : record.blockedFor
         wakeReason = record.wakeReason
@@ -171,6 +174,10 @@ extension JournalEntry: JSONWritable {
             }
             if let token {
                 json.member("token", token)
+            }
+            if let tokenName {
+                json.member("token_accessor", tokenName.accessorID)
+                json.member("token_description", tokenName.description)
             }
 
             if let text, !text.isEmpty {

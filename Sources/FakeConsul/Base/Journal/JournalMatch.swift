@@ -55,6 +55,11 @@ package struct JournalMatch: Hashable, Sendable {
             return true
         }
 
+        var request = request
+        if !record.keyChanges.isEmpty, let pattern = request.path, record.keyChanges.contains(where: pattern.covers) {
+            request.path = nil
+        }
+
         let path = Array(record.path.utf8)
         return request.matches(
             RequestContext(

@@ -76,8 +76,18 @@ struct JournalRecord {
     var isRefused = false
     /// The reason why the request has not reached its receiver, or the response has not reached the client.
     var networkError: String?
+    /// The changes of keys that the path doesn't name: those of a transaction, and the deletion of a prefix.
+    var keyChanges: [DataOperation] = []
+    /// The token that the request's secret belonged to at the time; nil unless the journal keeps contents.
+    var tokenName: TokenName?
     /// Nil unless the journal keeps details.
     var details: RequestDetails?
+}
+
+/// Identifies an ACL token without its secret.
+struct TokenName: Hashable, Sendable {
+    let accessorID: String
+    let description: String
 }
 
 extension HTTPMethod {

@@ -39,8 +39,13 @@ extension AgentConfiguration {
         let seeded = try seedData.settings(under: tree, release, report)
         do {
             var loaded = try load(seeded, configuredRelease, inputs, report)
+            seedData.notes = report.seedNotes
+            if !loaded.configuration.acl.isEnabled {
+                seedData.items.removeAll { $0.kind?.needsACLs == true }
+            }
+
             loaded.configuration.simulation.seedData = seedData
-            report.seedNotes.forEach(seedData.printNote)
+            (seedData.skipped + seedData.notes).forEach(seedData.printNote)
             return loaded
         } catch {
             throw FormatError(seedData.locate(error.message))

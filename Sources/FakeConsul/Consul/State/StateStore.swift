@@ -209,9 +209,11 @@ struct StateSnapshot: BinaryRecord, Sendable {
     /// The index of the last applied entry, and the time at which it was proposed.
     var appliedIndex: UInt64 = 0
     var entryTime = Instant(nanoseconds: 0)
+    /// The lowest index that clients get, even for a table that was never written. It is zero except after a reset.
+    var minIndex: UInt64 = 0
 
     mutating func fields(_ io: inout some BinaryFields) {
-        io(&appliedIndex, &entryTime)
+        io(&appliedIndex, &entryTime, &minIndex)
         io(&kv, &sessions, &catalog)
         io(&autopilot, &acl, &coordinates)
         io(&preparedQueries, &federationStates, &configEntries)

@@ -107,52 +107,52 @@ package enum ConfigurationLoader {
     private static let maxSeedFiles = 10_000
     private static let maxSeedSize = 64 << 20
 
+    /// The file in which `sim save` lists the files that it has written to a folder.
+    package static let savedFileList = ".sim-save"
     /// Hidden files that belong to tools, and need no note.
-    private static let toolFiles: Set = [".git", ".gitattributes", ".gitignore", ".gitkeep", ".DS_Store"]
-    private static let readmeNames: Set = ["readme", "readme.md", "readme.rst", "readme.txt"]
+    private static let toolFiles: Set = [
+        ".git", ".gitattributes", ".gitignore", ".gitkeep", ".DS_Store", savedFileList,
+    ]
 
-    static let seedData: SeedData.Reader = { (path) throws(FormatError) in
-        let files = try seedFiles(at: path)
-        let absolute = path.hasPrefix("/") ? path : (Files.realPath(of: ".") ?? ".") + "/" + path
-        try reject(if: status(path) == .absent, "seed data: \(absolute) does not exist")
-        try reject(if: files.isEmpty, "seed data: \(absolute) has no files")
-        return SeedData(path: path, files: files, printNote: { printOnce("seed data: " + $0) })
+    package static func printSeedNote(_ note: String) {
+        printOnce("seed data: " + note)
     }
 
-    /// Throws if an agent could not start from a folder after these files were written to it.
-    package static func checkSeedData(
-        at root: String,
-        with new: [(name: String, bytes: [UInt8])],
-        release: String
-    ) throws(FormatError) {
-        let kept = try seedFiles(at: root).filter { file in !new.contains { $0.name == file.name } }
-        let added = new.map { SeedData.File(path: root + "/" + $0.name, name: $0.name, bytes: $0.bytes) }
-        let files = (kept + added).sorted { $0.name < $1.name }
-        try checkSeedSize(files.reduce(0) { $0 + $1.bytes.count }, count: files.count, of: root)
+    static let seedData: SeedData.Reader = { (path) throws(FormatError) in
+        let (files, skipped) = try seedFiles(at: path)
+        let absolute = path.hasPrefix("/") ? path : (Files.realPath(of: ".") ?? ".") + "/" + path
+        try reject(if: status(path) == .absent, "seed data: \(absolute) does not exist")
+        try reject(
+            if: files.isEmpty,
+            (["seed data: \(absolute) has no files to load"] + skipped).joined(separator: "\n")
+        )
+        return SeedData(path: path, files: files, skipped: skipped, printNote: { printSeedNote($0) })
+    }
 
-        let flags = AgentFlags.development(simulation: ["seed_data": .string(root), "consul_version": .string(release)])
-        var machine = ConfigurationEnvironment(hostName: "node1", interfaces: NetworkInterfaces(addresses: []))
-        machine.readSeedData = { _ in SeedData(path: root, files: files) }
-        _ = try AgentConfiguration.load(AgentConfiguration.Inputs(flags: flags, files: [], environment: machine))
+    /// Returns the paths within a folder of the files that would be loaded as seed data.
+    package static func seedFileNames(at root: String) throws(FormatError) -> [String] {
+        try seedFiles(at: root).files.map(\.name)
     }
 
     /// Reads a file, or the files of a folder and its subfolders in the order of their names.
-    private static func seedFiles(at root: String) throws(FormatError) -> [SeedData.File] {
+    ///
+    /// - Returns: the files to load, and a note for each reason to skip others.
+    private static func seedFiles(at root: String) throws(FormatError) -> (files: [SeedData.File], skipped: [String]) {
         var files: [SeedData.File] = []
+        var skipped: [(path: String, reason: String)] = []
         var pending: [(path: String, depth: Int)] = status(root) == .absent ? [] : [(root, 0)]
         var size = 0
         var count = 0
         while let (path, depth) = pending.popLast() {
             let parts = path.split(separator: "/").suffix(max(1, depth))
+            let nameInFolder = parts.joined(separator: "/")
             var found = stat()
             if depth > 0, let name = parts.last, name.hasPrefix(".") {
                 if !toolFiles.contains(String(name)) {
-                    printOnce("seed data: skipping \(GoQuote.quote(path)), because it is hidden")
+                    skipped.append((path, "hidden files aren't loaded"))
                 }
             } else if depth > 0, ["~", "#", ".bak", ".orig"].contains(where: path.hasSuffix) {
-                printOnce("seed data: skipping \(GoQuote.quote(path)), because it is a backup")
-            } else if depth > 0, parts.first != "kv", readmeNames.contains(parts.last?.lowercased() ?? "") {
-                printOnce("seed data: skipping \(GoQuote.quote(path)), because it is a README outside the subfolder kv")
+                skipped.append((path, "backups aren't loaded"))
             } else if stat(path, &found) != 0 {
                 throw FormatError("seed data: \(path): \(SystemError.last.message)")
             } else if found.st_mode & S_IFMT == S_IFDIR {
@@ -161,21 +161,27 @@ package enum ConfigurationLoader {
                 let names = try names(in: path)
                 pending += names.reversed().map { (prefix + $0, depth + 1) }
                 count += names.count
+            } else if !SeedData.File.isLoaded(nameInFolder) {
+                skipped.append((path, "only .hcl and .json files are loaded outside the subfolder kv"))
             } else {
                 // Reading a pipe could block forever.
                 try reject(if: found.st_mode & S_IFMT != S_IFREG, "seed data: \(path) is not a regular file")
                 let bytes = try read(path, limit: maxSeedSize)
-                files.append(SeedData.File(path: path, name: parts.joined(separator: "/"), bytes: bytes))
+                files.append(SeedData.File(path: path, name: nameInFolder, bytes: bytes))
                 size += bytes.count
             }
 
             try checkSeedSize(size, count: count, of: root)
         }
 
-        return files
+        let notes: [String] = skipped.map(\.reason).unique.map { reason in
+            let paths = abbreviated(skipped.filter { $0.reason == reason }) { GoQuote.quote($0.path) }
+            return "skipping \(paths), because \(reason)"
+        }
+        return (files, notes)
     }
 
-    private static func checkSeedSize(_ size: Int, count: Int, of root: String) throws(FormatError) {
+    package static func checkSeedSize(_ size: Int, count: Int, of root: String) throws(FormatError) {
         try reject(
             if: size > maxSeedSize || count > maxSeedFiles,
             "seed data: \(root) has more than \(maxSeedFiles) files, or more than \(maxSeedSize >> 20) MiB"

@@ -57,6 +57,10 @@ final class ControlCommandRunner {
         let id = pending.id
         let complete = { [weak host] (outcome: Result<Void, FakeConsulError>) in
             guard let host else { return }
+
+            if case .reset = pending.command, case .success = outcome {
+                return host.respond(id, SimWorldEndpoint.resetResponse(of: host.plan, at: host.now))
+            }
             host.respond(id, pending.completion(outcome.map { host.clockState }))
         }
         if host.replication?.perform(pending.command, completion: complete) == true {

@@ -16,7 +16,8 @@ extension Host {
         }
 
         do throws(FormatError) {
-            guard try inputs.environment.readSeedData(old.path).files != old.files else { return nil }
+            let current = try inputs.environment.readSeedData(old.path)
+            guard current.files != old.files || current.skipped != old.skipped else { return nil }
 
             let new = try makePlan(for: AgentConfiguration.load(inputs).configuration)
 

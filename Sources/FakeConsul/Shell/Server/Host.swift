@@ -167,12 +167,13 @@ package final class Host {
         return sum
     }
 
-    /// Recreates the world from its plan and deletes all stored data. Only the time is kept, because it never goes
-    /// back.
+    /// Recreates the world from its plan and deletes all stored data. Only the time and the indexes continue,
+    /// because running clients rely on them.
     ///
     /// - Throws: `FakeConsulError`, before any change, if the seed data has become invalid.
     func reset() throws(FakeConsulError) {
         plan = try planWithNewSeedData() ?? plan
+        plan.indexBeforeReset = world.lastIndex
         resetCount += 1
         cancelPendingWork()
         listeners.closeInstances()

@@ -27,7 +27,8 @@ export class Consul {
       response = await fetch(this.url(path, query), {
         method,
         body,
-        headers: this.headers(),
+        // The journal omits the reads that have this header.
+        headers: { ...this.headers(), "X-Sim-Web-UI": "true" },
         cache: "no-store",
         // Consul redirects a/../b to b. Following the redirect would change the wrong key.
         redirect: "manual",

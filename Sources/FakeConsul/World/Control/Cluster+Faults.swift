@@ -35,6 +35,7 @@ extension Cluster {
             directory.add(entry, exists: instance.exists)
         }
 
+        directory.seededServices = seededServices?.definitions ?? []
         directory.hasACLs = agents.first?.configuration.acl.isEnabled ?? false
         directory.applications = applications.all
         return directory
@@ -100,6 +101,10 @@ extension Cluster {
 
         if case .upgrade(_, let release, _, _) = injection.fault {
             try checkUpgrade(of: target.agents, to: release)
+        }
+
+        if case .scale(let name, _, _) = injection.fault {
+            target.agents += takeOverSeededServices(of: try group(named: name)).map(\.number)
         }
 
         random.faults = resolver.stream

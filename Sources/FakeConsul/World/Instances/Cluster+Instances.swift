@@ -132,6 +132,63 @@ extension Cluster {
         (members(of: group).first ?? instances.of(group.service).first)?.settings ?? InstanceSettings(group.service)
     }
 
+    /// The agent that has the services of the seed data, and the definitions of those that no instance has taken over.
+    var seededServices: (agent: Agent, definitions: ArraySlice<JSONValue>)? {
+        guard let simulation = agents.first?.configuration.simulation, simulation.seedServiceCount > 0 else {
+            return nil
+        }
+
+        let agent = agents[simulation.roles.isEmpty ? defaultAgent : 0]
+        return (agent, agent.configuration.services.prefix(agent.configuration.simulation.seedServiceCount))
+    }
+
+    /// Gives each of a group's registrations from the seed data a running instance, like those of a copy.
+    /// A registration keeps its ID, tags and metadata, but its address and its checks lead to the instance.
+    ///
+    /// - Returns: the new instances.
+    func takeOverSeededServices(of group: Instances.Group) -> [Instance] {
+        guard let (agent, definitions) = seededServices, agent.identity.datacenter == group.datacenter else {
+            return []
+        }
+
+        let own = definitions.filter { $0.text("name") == group.service }
+        guard !own.isEmpty else { return [] }
+
+        // Otherwise, a restart of the agent would register the old address again.
+        let others = definitions.filter { $0.text("name") != group.service }
+        agent.configuration.services = others + agent.configuration.services.dropFirst(definitions.count)
+        agent.configuration.simulation.seedServiceCount = others.count
+
+        var added: [Instance] = []
+        for id in own.map({ $0.text("id").isEmpty ? group.service : $0.text("id") }).unique {
+            guard let service = agent.local.state.service(id) else { continue }
+
+            let name = unusedName(for: group.service, at: agent.number)
+            let instance = instances.add(settings(of: group), name: name, serviceID: id, agent: agent.number, now: now)
+            var checks = agent.local.state.checks(ofService: id).filter { !$0.isMaintenance }
+            for index in checks.indices {
+                checks[index].status = .passing
+                checks[index].output = ""
+            }
+            instance.source = SourceService(service: service, checks: checks)
+
+            // A check of another kind would keep running beside its replacement.
+            withAgent(of: instance) { cluster, agent in
+                cluster.withLocal(of: agent) { local in
+                    for check in local.state.checks(ofService: id) where !check.isMaintenance {
+                        local.remove(check: check.id)
+                    }
+                }
+            }
+
+            links.place(instance.machine, on: agent.machine)
+            markReady(instance)
+            register(instance, status: "passing")
+            added.append(instance)
+        }
+        return added
+    }
+
     /// Throws if the simulation has no capacity for this many instances of a group.
     func checkCapacity(scaling group: Instances.Group, to count: Int) throws(FakeConsulError) {
         let new = count - scalableMembers(of: group).count

@@ -29,6 +29,8 @@ package struct Checkpoint: BinaryRecord {
     var lastFault = 0
     var scheduleCount = 0
     var providedTokens: [ProvidedToken] = []
+    var indexBeforeReset: UInt64 = 0
+    var continuedDatacenters: Set<String> = []
 
     mutating func fields(_ io: inout some BinaryFields) {
         io(&seed, &time, &readyAt)
@@ -37,6 +39,7 @@ package struct Checkpoint: BinaryRecord {
         io(&membership.lan, &membership.wan, &queries)
         io(&lastProbe, &launchTimes)
         io(&lastFault, &scheduleCount, &providedTokens)
+        io(&indexBeforeReset, &continuedDatacenters)
     }
 }
 

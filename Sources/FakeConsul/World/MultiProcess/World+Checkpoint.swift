@@ -43,7 +43,9 @@ extension World {
             lastProbe: cluster.probes.lastNumber,
             lastFault: cluster.faults.lastNumber,
             scheduleCount: cluster.faults.scheduleCount,
-            providedTokens: cluster.providedTokens.pairs.map(\.value)
+            providedTokens: cluster.providedTokens.pairs.map(\.value),
+            indexBeforeReset: cluster.indexBeforeReset,
+            continuedDatacenters: cluster.continuedDatacenters
         )
 
         for (id, event) in cluster.parked.clientDeadlines where !id.isFrom(.watch) {
@@ -253,6 +255,8 @@ extension Cluster {
         probes.resume(after: saved.lastProbe)
         faults.lastNumber = saved.lastFault
         faults.scheduleCount = saved.scheduleCount
+        indexBeforeReset = saved.indexBeforeReset
+        continuedDatacenters = saved.continuedDatacenters
         for token in saved.providedTokens {
             providedTokens[token.secret] = token
         }

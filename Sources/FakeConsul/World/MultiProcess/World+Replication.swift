@@ -3,8 +3,17 @@
 /// Applies the events of a world that several processes share.
 extension World {
     /// Creates a world without agents, for processes to join.
-    package convenience init(sharedWithSeed seed: UInt64, recording: RecordingTarget?, now: Instant) {
-        self.init(WorldPlan(agents: [], seed: seed, isMultiProcess: true, recording: recording), now: now)
+    ///
+    /// - Parameter indexBeforeReset: the `lastIndex` of the world that a reset replaces with this one.
+    package convenience init(
+        sharedWithSeed seed: UInt64,
+        recording: RecordingTarget?,
+        now: Instant,
+        indexBeforeReset: UInt64 = 0
+    ) {
+        var plan = WorldPlan(agents: [], seed: seed, isMultiProcess: true, recording: recording)
+        plan.indexBeforeReset = indexBeforeReset
+        self.init(plan, now: now)
     }
 
     package func apply(_ event: ReplicatedEvent, at time: Instant) throws(FormatError) {

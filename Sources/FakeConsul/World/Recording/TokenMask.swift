@@ -8,6 +8,8 @@ struct TokenMask {
     private var placeholders: [String: String] = [:]
     var isGenerated: (String) -> Bool = { _ in false }
 
+    /// False if people read the placeholders, and must not take them for what the client has sent.
+    private var isForReplay = true
     /// The further fields to hide, in lowercase and without separators. A replay would need them.
     private var otherSecrets: Set<String> = []
 
@@ -18,6 +20,7 @@ struct TokenMask {
 
     /// Returns the headers and the body of a request, without Consul's secrets. The values of keys stay.
     mutating func contents(of request: Request) -> (headers: [String: String], body: [UInt8]?) {
+        isForReplay = false
         otherSecrets = Self.credentials.union(request.rawPath == "/v1/operator/keyring" ? ["key"] : [])
         let headers = request.headers.fields.map { field in
             let scheme = ["Bearer ", "Basic "].first(where: field.value.hasPrefix) ?? ""
@@ -53,7 +56,9 @@ struct TokenMask {
 
         var placeholder = secret
         let isPublic = secret.isEmpty || secret == ACLToken.anonymousSecret || ACLUUID.isReserved(secret)
-        if !isPublic, !isGenerated(secret) {
+        if !isPublic, !isForReplay {
+            placeholder = "(hidden \(placeholders.count + 1))"
+        } else if !isPublic, !isGenerated(secret) {
             // Some requests accept only UUIDs.
             let number = hexadecimal(UInt64(placeholders.count + 1)).suffix(12)
             placeholder = UUIDText.isValid(secret) ? "746f6b65-6e00-4000-8000-\(number)" : "token-\(number)"

@@ -18,18 +18,19 @@ struct WorldOrigin: BinaryRecord {
     /// The addresses of the service instances.
     var instanceAddresses = InstanceAddressRange()
     var now = Instant(nanoseconds: 0)
+    var indexBeforeReset: UInt64 = 0
 
     mutating func fields(_ io: inout some BinaryFields) {
         io(&version, &configuration, &nodeIDs)
         io(&data)
-        io(&seed, &startsCold)
+        io(&seed, &startsCold, &indexBeforeReset)
         io(&isDurable, &isMultiProcess, &now)
         io(&instanceAddresses.block, &instanceAddresses.port, &instanceAddresses.replacedPorts)
     }
 
     func plan() throws(FakeConsulError) -> (world: WorldPlan, cluster: ClusterPlan?) {
         if nodeIDs.isEmpty {
-            return (WorldPlan(agents: [], seed: seed, isMultiProcess: true), nil)
+            return (WorldPlan(agents: [], seed: seed, isMultiProcess: true, indexBeforeReset: indexBeforeReset), nil)
         }
 
         let configuration: AgentConfiguration
@@ -51,6 +52,7 @@ struct WorldOrigin: BinaryRecord {
 
         var plan = WorldPlan(configuration, seed: seed, nodeIDs: nodeIDs)
         plan.startsCold = startsCold
+        plan.indexBeforeReset = indexBeforeReset
         plan.isMultiProcess = isMultiProcess
         plan.instanceAddresses = instanceAddresses
 
@@ -78,6 +80,7 @@ extension WorldOrigin {
         data = plan.agents.map { AgentData($0.durable, $0.registrations) }
         seed = plan.seed
         startsCold = plan.startsCold
+        indexBeforeReset = plan.indexBeforeReset
         isDurable = plan.agents.contains { $0.durable != nil }
         isMultiProcess = plan.isMultiProcess
         instanceAddresses = plan.instanceAddresses

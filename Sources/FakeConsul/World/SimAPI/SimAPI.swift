@@ -252,4 +252,6 @@ extension HTTPHeader {
     static let origin = HTTPHeader("Origin")
     static let simStart = HTTPHeader("X-Sim-Start")
     static let simToken = HTTPHeader("X-Sim-Token")
+    /// Marks the web UI's requests to an agent, because a page can't choose its user agent.
+    static let simWebUI = HTTPHeader("X-Sim-Web-Ui")
 }

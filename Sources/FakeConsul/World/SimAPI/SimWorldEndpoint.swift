@@ -9,7 +9,7 @@ enum SimWorldEndpoint {
         (.get, "/sim/v1/openapi.json", { _ in .json { $0.document(SimDocument.json) } }),
         (.post, "/sim/v1/reset", reset),
         (.get, "/sim/v1/seed", { .json(["seed": String($0.cluster.random.seed)]) }),
-        (.get, "/sim/v1/seed-data", { .json(try SeedExport.document(of: $0.cluster)) }),
+        (.get, "/sim/v1/seed-data", seedData),
         (
             .get,
             "/sim/v1/trace",
@@ -64,6 +64,21 @@ enum SimWorldEndpoint {
     private static func reset(_ call: SimCall) throws -> SimResult {
         try call.fields().finish()
         return .command(.reset)
+    }
+
+    /// Returns the response to a reset that has started a world with this plan.
+    static func resetResponse(of plan: WorldPlan, at now: Instant) -> Response {
+        let summary = plan.agents.first?.configuration.simulation.seedData?.summary(serversHaveData: false) ?? []
+        return SimAPI.response { .json(["now": now, "seed_data": summary] as JSONMembers) }
+    }
+
+    private static func seedData(_ call: SimCall) throws -> SimResult {
+        let export = try SeedExport(of: call.cluster)
+        let files = JSONValue.object(export.files)
+        guard call.query["only_files"] != "true" else { return .json(["files": files] as JSONMembers) }
+
+        let omitted = try export.omissions()
+        return .json(["files": files, "omitted": omitted] as JSONMembers)
     }
 
     private static func history(_ call: SimCall) -> SimResult {

@@ -98,7 +98,7 @@ struct StoredFormTests {
             expectEqual("\(table.name) \(self.digest(table.bytes))", digest)
         }
 
-        try expect("160909adf6c6d388", [state])
+        try expect("3ec99ee444e70887", [state])
     }
 
     private static let tables = [

@@ -285,6 +285,12 @@ struct SimDocumentEndpointTests {
         let large = try TestWorld(servers: 1, clients: 60).send("GET", "/sim/v1/cluster", at: "s1")?.text ?? ""
         let groups = try require(JSONValue.reading(Array(large.utf8)))
         checker.check(groups, against: .object([("$ref", .string("/Cluster"))]), at: "a large cluster")
+
+        let guarded = try TestWorld.withACLs("dc1=1+1")
+        guarded.cluster.journal.contents = RequestLog()
+        try guarded.manage("/v1/kv/a", "")
+        let entry = try require(guarded.json("GET", "/sim/v1/journal", at: "s1").elements.first)
+        checker.check(entry, against: .object([("$ref", .string("/JournalEntry"))]), at: "a request with a token")
         expect(checker.problems.isEmpty, "\(checker.problems)")
 
         for (name, schema) in SimDocument.schemas.members where !Self.asked.contains(name) {

@@ -62,6 +62,10 @@ package final class Cluster {
     var providedTokens = SortedMap<ProvidedToken>()
     /// True once the first datacenter has had a leader, which has written the keys of the seed data.
     var isSeeded = false
+    /// The highest index of the cluster that a reset has replaced with this one; zero without a reset.
+    var indexBeforeReset: UInt64 = 0
+    /// The datacenters whose first leader has made its log continue after that index.
+    var continuedDatacenters: Set<String> = []
     /// Restarts or stops an agent's watches. They use the HTTP API, so the world runs them.
     var setWatchesRunning: ((_ isRunning: Bool, Agent) -> Void)?
     /// Reads a file in an agent's data directory. Nil if the simulation has no data directories.

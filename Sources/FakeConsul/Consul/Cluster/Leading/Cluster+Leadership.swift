@@ -115,7 +115,7 @@ extension Cluster {
 
     /// Starts the leader routines, once all entries of earlier terms are applied.
     private func established(_ agent: Agent, _ server: Server) {
-        guard let leadership = server.leadership else { return }
+        guard let leadership = server.leadership, !continueIndexes(on: agent, server) else { return }
 
         if leadership.restoredAt == nil {
             agent.metrics.measure(.leaderBarrier, since: leadership.since, at: now)

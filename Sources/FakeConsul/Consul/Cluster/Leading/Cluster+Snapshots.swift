@@ -71,6 +71,22 @@ extension Cluster {
         put(server.store.snapshot, takenAt: index, on: leader, server) { _ in }
     }
 
+    /// Makes a datacenter's first leader after a reset continue the earlier indexes. Otherwise, the blocking queries of
+    /// running clients would wait for an index that the new cluster doesn't reach.
+    ///
+    /// - Returns: true if the leader is restoring a snapshot for that, after which it establishes its leadership.
+    func continueIndexes(on leader: Agent, _ server: Server) -> Bool {
+        guard indexBeforeReset > 0, continuedDatacenters.insert(leader.identity.datacenter).inserted else {
+            return false
+        }
+
+        var state = server.store.snapshot
+        state.minIndex = indexBeforeReset &+ 1
+        let before = server.raft.log.lastIndex
+        put(state, takenAt: indexBeforeReset, on: leader, server) { _ in }
+        return server.raft.log.lastIndex > before
+    }
+
     private func put(
         _ state: StateSnapshot,
         takenAt index: UInt64,

@@ -39,6 +39,7 @@ extension Cluster {
         options.minIndex = minIndex
         options.maxWait = maxWait ?? agent.configuration.queries.maxTime
         options.maxStale = maxStale
+        options.isInternal = true
         var result: (Value, UInt64)?
         var read = Read(options: options, countsAsQuery: countsAsQuery) { (view) throws(ConsulError) in
             let output = try run(&view)

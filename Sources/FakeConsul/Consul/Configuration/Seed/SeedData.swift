@@ -15,7 +15,12 @@ struct SeedData: Sendable {
 
         private static let keyFolder = "kv/"
 
-        /// Nil for a plain file, which is the value of a key.
+        /// Returns true if a file with this path within the folder is loaded.
+        static func isLoaded(_ name: String) -> Bool {
+            name.hasPrefix(keyFolder) || ConfigurationFormat(fileName: name) != nil
+        }
+
+        /// Nil for the value of a key.
         fileprivate var source: ConfigurationSource? {
             guard !name.hasPrefix(Self.keyFolder), let format = ConfigurationFormat(fileName: name) else { return nil }
             return ConfigurationSource(name: path, format: format, text: bytes)
@@ -24,8 +29,22 @@ struct SeedData: Sendable {
         fileprivate var pair: KVPair { KVPair(key: KVKey(String(name.trimmingPrefix(Self.keyFolder))), value: bytes) }
     }
 
+    /// A record or a setting that a file defines.
+    struct Item: Sendable {
+        /// Nil for a setting.
+        let kind: SeedRecord.Kind?
+        /// Never a secret.
+        let name: String
+        let file: String
+    }
+
     let path: String
     let files: [File]
+    /// A note for each of the folder's other files.
+    var skipped: [String] = []
+    /// What the files have become, and notes about those that may not have the intended effect.
+    var items: [Item] = []
+    var notes: [String] = []
     /// Tells the user about a file that may not have the intended effect.
     var printNote: @Sendable (String) -> Void = { _ in }
     /// The other sources of the configuration, for loading it again.
@@ -34,8 +53,8 @@ struct SeedData: Sendable {
     /// Consul's default for `kv_max_value_size`.
     private static let defaultMaxValueSize = 512 << 10
 
-    /// Returns the settings of the files, overridden by the others.
-    func settings(
+    /// Returns the settings of the files, overridden by the others, and fills `items`.
+    mutating func settings(
         under others: ConfigurationTree,
         _ release: ConsulRelease,
         _ report: ConfigurationReport
@@ -45,11 +64,13 @@ struct SeedData: Sendable {
         for file in files {
             guard let source = file.source else {
                 records.append(SeedRecord(kind: .key, file: file.path, body: file.pair.exported))
+                items.append(Item(kind: .key, name: file.pair.key.text, file: file.name))
                 continue
             }
 
             if let found = try source.seedRecords(release) {
                 records += found
+                items += found.map { Item(kind: $0.kind, name: $0.name, file: file.name) }
             } else {
                 let settings = try source.seedSettings(release, report)
                 tree.merge(settings)
@@ -57,6 +78,14 @@ struct SeedData: Sendable {
                 // An application's own JSON can look like settings.
                 let names = settings.json.members.map(\.name)
                 let unexpected = names.filter { !["service", "services", "check", "checks"].contains($0) }
+                items += unexpected.map { Item(kind: nil, name: $0, file: file.name) }
+                for (list, kind) in [("services", SeedRecord.Kind.service), ("checks", .check)] {
+                    items += settings.records(list).map { definition in
+                        let name = SeedRecord(kind: kind, file: file.path, body: definition.json).name
+                        return Item(kind: kind, name: name, file: file.name)
+                    }
+                }
+
                 if names.isEmpty {
                     report.seedNotes.append("\(file.path) has no data")
                 } else if source.format == .json, file.name != "agent.json", !unexpected.isEmpty {
@@ -113,6 +142,49 @@ struct SeedData: Sendable {
             }
         }
         return message
+    }
+}
+
+extension SeedData {
+    /// Returns lines that say what a start or a reset has loaded from which file, and what it has skipped.
+    ///
+    /// - Parameter serversHaveData: true if the servers continue from a data directory, and so take no seed data.
+    func summary(serversHaveData: Bool) -> [String] {
+        var lines: [String] = []
+        let kinds: [SeedRecord.Kind?] = SeedRecord.Kind.allCases.map { $0 } + [nil]
+        for kind in kinds {
+            let own = items.filter { $0.kind == kind }
+            guard !own.isEmpty else { continue }
+
+            // A later file replaces a record with the same name. The other kinds are merged or rejected.
+            var loaded: [Item] = []
+            var replaced: [Item] = []
+            var names: Set<String> = []
+            for item in own.reversed() {
+                if [.key, .service, .check].contains(kind), !names.insert(item.name).inserted {
+                    replaced.append(item)
+                } else {
+                    loaded.append(item)
+                }
+            }
+
+            if serversHaveData, kind?.isKeptByServers == true {
+                lines.append("skipping \(Self.list(own)), because the data directory has data; `sim reset` replaces it")
+                continue
+            }
+            lines.append("loaded " + Self.list(loaded.reversed()))
+            if !replaced.isEmpty {
+                lines.append("skipping \(Self.list(replaced.reversed())), because a later one has the same name")
+            }
+        }
+        return lines + skipped + notes
+    }
+
+    /// Describes items of one kind: `2 services: db (db.json), web (web.hcl)`.
+    private static func list(_ items: [Item]) -> String {
+        let noun = items.first?.kind?.noun ?? (singular: "setting", plural: "settings")
+        let names = abbreviated(items) { "\($0.name.shortened(to: 100)) (\($0.file.shortened(to: 200)))" }
+        return counted(items.count, noun.singular, plural: noun.plural) + ": " + names
     }
 }
 

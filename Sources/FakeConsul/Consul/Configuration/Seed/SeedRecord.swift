@@ -3,7 +3,7 @@
 /// One item of seed data, in the format of Consul's HTTP API.
 struct SeedRecord: Sendable {
     /// The raw values are for error messages.
-    enum Kind: String, Sendable {
+    enum Kind: String, Sendable, CaseIterable {
         case key = "a key"
         case policy = "an ACL policy"
         case role = "an ACL role"
@@ -14,6 +14,21 @@ struct SeedRecord: Sendable {
         case check = "a check registration"
 
         var needsACLs: Bool { self == .policy || self == .role || self == .token }
+        /// False for the records that an agent registers at each of its starts.
+        var isKeptByServers: Bool { self != .service && self != .check }
+
+        var noun: (singular: String, plural: String) {
+            switch self {
+            case .key: ("key", "keys")
+            case .policy: ("ACL policy", "ACL policies")
+            case .role: ("ACL role", "ACL roles")
+            case .token: ("ACL token", "ACL tokens")
+            case .configEntry: ("config entry", "config entries")
+            case .node: ("catalog registration", "catalog registrations")
+            case .service: ("service", "services")
+            case .check: ("check", "checks")
+            }
+        }
     }
 
     let kind: Kind
@@ -21,6 +36,25 @@ struct SeedRecord: Sendable {
     /// The position in the file's list, if it has one.
     var position: Int?
     let body: JSONValue
+
+    /// Identifies the record for the user, without a secret.
+    var name: String {
+        func first(of names: String...) -> String? {
+            let values = names.map { name in body.members.last { $0.name.lowercased() == name }?.value.text ?? "" }
+            return values.first { !$0.isEmpty }
+        }
+
+        let name: String? =
+            switch kind {
+            case .key: first(of: "key")
+            case .policy, .role: first(of: "name")
+            case .token: first(of: "description", "accessorid")
+            case .configEntry: [first(of: "kind"), first(of: "name")].compactMap { $0 }.joined(separator: "/")
+            case .node: first(of: "node")
+            case .service, .check: first(of: "id", "checkid", "name")
+            }
+        return name ?? "unnamed"
+    }
 
     func error(_ message: String) -> FormatError {
         let entry = position.map { "entry \($0 + 1): " } ?? ""

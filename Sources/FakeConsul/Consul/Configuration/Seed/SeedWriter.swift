@@ -136,7 +136,14 @@ private struct SeedWriter {
             token.description == ACLToken.bootstrapDescription && store.acl.bootstrapIndex == nil
             && configuration.acl.tokens.initialManagement.isEmpty
         let writer = ACLTokenWriter(acl: store.acl, now: store.entryTime, storesTokens: true, isPrimary: true)
-        return .acl(ACLCommand(tokens: [try writer.normalized(token)], resetIndex: bootstraps ? 0 : nil))
+        token = try writer.normalized(token)
+        guard !token.demotesInitialManagement(of: configuration) else {
+            throw .internal(
+                "this token would replace the initial management token, which has the same SecretID; "
+                    + "choose another SecretID, or add the policy global-management"
+            )
+        }
+        return .acl(ACLCommand(tokens: [token], resetIndex: bootstraps ? 0 : nil))
     }
 
     private mutating func configEntry(_ record: SeedRecord) throws(ConsulError) -> Command {
@@ -155,6 +162,14 @@ private struct SeedWriter {
             throw .internal("Datacenter must be \(GoQuote.quote(datacenter)), or be left out")
         }
         return .register(try request.command(datacenter: datacenter, by: .unrestricted, store.release))
+    }
+}
+
+extension ACLToken {
+    /// Returns true if the token has the secret of the initial management token, but not its permissions.
+    func demotesInitialManagement(of configuration: AgentConfiguration) -> Bool {
+        secretID == configuration.acl.tokens.initialManagement
+            && !policies.contains { $0.id == ACLPolicy.globalManagementID }
     }
 }
 
@@ -201,9 +216,6 @@ extension SeedRecord {
 }
 
 extension AgentConfiguration {
-    /// The path of the seed data; nil without any, and in a replay.
-    package var seedDataPath: String? { simulation.seedData?.path }
-
     /// Validates `simulation.seed_records`, and adds them to the services, the checks and the first leader's commands.
     mutating func addSeedRecords(_ report: ConfigurationReport) throws(FormatError) {
         guard case .value(let list)? = settings.table("simulation")["seed_records"] else { return }

@@ -329,6 +329,8 @@ struct QueryOptions: Sendable {
     var maxAge: Duration = .zero
     var mustRevalidate = false
     var staleIfError: Duration = .zero
+    /// True for an agent's own read, which has no index from before a reset.
+    var isInternal = false
 
     var blocks: Bool { minIndex > 0 }
 }
@@ -344,6 +346,9 @@ extension Read {
     /// Runs the read once.
     func reply(in view: inout ReadView) throws(ConsulError) -> Reply {
         var reply = try run(&view)
+        if !options.isInternal {
+            reply.index = max(reply.index, view.store.tables.minIndex)
+        }
         reply.missingPermission = reply.missingPermission ?? view.permissions.missing
         reply.hasRandomOrder = view.hasRandomOrder
         return reply

@@ -3,7 +3,7 @@
 /// The state that a server's last process stored; empty for a new server.
 package struct DurableState {
     /// The format version of records and snapshots. Raise it if older readers would not understand a change.
-    package static let formatVersion = 4
+    package static let formatVersion = 5
     package static var empty: DurableState { DurableState() }
 
     var raft = RaftDurableState<Command>()
