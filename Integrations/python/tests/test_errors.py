@@ -81,7 +81,7 @@ def test_a_key_is_read_from_the_new_leader(seed):
 @pytest.mark.fake_consul(hcl=DENY)
 def test_a_call_without_a_token_raises(consul_agent, call):
     consul_agent.kv["color"] = "blue"
-    del consul_agent.environment["CONSUL_HTTP_TOKEN"]
+    consul_agent.token = ""
     with pytest.raises(FakeConsulError, match="403 Permission denied|ACLs hide"):
         call(consul_agent)
 
@@ -96,7 +96,7 @@ def test_keys_are_listed_only_if_acls_hide_none(consul_agent, anonymous):
     token = send(
         f"{consul_agent.url}/v1/acl/token{path}", "PUT", {"Policies": [{"Name": "reader"}]}
     )
-    consul_agent.environment["CONSUL_HTTP_TOKEN"] = "" if anonymous else token["SecretID"]
+    consul_agent.token = "" if anonymous else token["SecretID"]
     with pytest.raises(FakeConsulError, match="ACLs hide"):
         list(consul_agent.kv)
 

@@ -35,12 +35,16 @@ def test_a_filter_that_matches_nothing_is_inconclusive(consul_agent):
     consul_agent.journal.verify(at_most_per_second=5, path="/v1/kvv/*", allow_inconclusive=True)
 
 
-def test_a_closed_port_is_a_warning(consul_cluster):
+def test_an_upper_limit_is_inconclusive_if_the_port_was_closed(consul_cluster):
     consul.Consul().agent.services()
     consul_cluster.faults.crash("c1").undo()
-    with pytest.warns(match="can't see refused connections to c1"):
-        consul_cluster.journal.verify(exactly=0, method="DELETE")
-        consul_cluster.journal.verify(at_most_per_second=5)
+    for limit in [{"exactly": 0, "method": "DELETE"}, {"at_most_per_second": 5}]:
+        with pytest.raises(InconclusiveError, match="refused connections to c1.*connection-reset"):
+            consul_cluster.journal.verify(**limit)
+
+    consul_cluster.journal.verify(at_least=1)
+    with pytest.raises(AssertionError, match="FAIL: 1 request"):
+        consul_cluster.journal.verify(at_most=0)
 
     consul_cluster.journal.clear()
     consul.Consul().agent.services()
@@ -57,8 +61,6 @@ def test_a_rule_that_was_never_applied_is_inconclusive(consul_agent):
             consul.Consul().kv.get("a")
     with consul_agent.faults.fail("txn-conflict", allow_inconclusive=True):
         pass
-    with pytest.raises(KeyError), consul_agent.faults.fail("txn-conflict"):
-        raise KeyError
 
 
 @pytest.mark.parametrize(
@@ -108,6 +110,60 @@ def test_a_rule_without_a_block_is_checked_at_the_end(pytester):
     result = pytester.runpytest_subprocess()
     result.assert_outcomes(passed=1, failed=1)
     result.stdout.fnmatch_lines(["*test_idle*", "INCONCLUSIVE: f1 * was never applied*"])
+
+
+@pytest.mark.parametrize(
+    "inject",
+    [
+        lambda faults: faults.pause("c1"),
+        lambda faults: faults.partition("c1"),
+        lambda faults: faults.slow("c1", latency="1s"),
+        lambda faults: faults.fail("no-leader"),
+    ],
+)
+def test_a_fault_is_inconclusive_if_the_client_uses_another_address(inject):
+    with pytest.raises(InconclusiveError, match="allow_inconclusive=True to the marker"):
+        with start(servers=3) as simulation:
+            simulation.kv["color"] = "blue"
+            with pytest.raises(OSError), inject(simulation.faults):
+                consul.Consul(host="127.0.0.1", port=1).kv.get("color")
+
+
+def test_a_fault_needs_a_client_only_by_the_end_of_the_test(pytester):
+    pytester.makepyfile("""
+        import consul, pytest
+
+        def test_without_a_client(consul_agent):
+            with consul_agent.faults.pause("s1"):
+                pass
+
+        def test_with_a_later_client(consul_agent):
+            with consul_agent.faults.pause("s1"):
+                pass
+            consul.Consul().kv.get("a")
+
+        def test_with_a_closed_port(consul_agent):
+            with consul_agent.faults.crash("s1"), pytest.raises(OSError):
+                consul.Consul().kv.get("a")
+
+        def test_after_tests_with_a_client(consul_agent):
+            consul_agent.faults.pause("s1")
+
+        @pytest.mark.fake_consul(allow_inconclusive=True)
+        def test_accepted(consul_agent):
+            consul_agent.faults.pause("s1")
+    """)
+    result = pytester.runpytest_subprocess()
+    result.assert_outcomes(passed=3, failed=2, warnings=0)
+    reason = "INCONCLUSIVE: * pause s1*none has sent any request*"
+    result.stdout.fnmatch_lines(["*test_without_a_client*", reason, "*test_after_tests*", reason])
+
+
+@pytest.mark.parametrize("seed", [10, 11, 13, 19])
+def test_the_majority_includes_the_leader(seed):
+    with start(servers=3, seed=seed) as simulation:
+        leader = simulation.leader
+        assert leader in simulation.faults.crash("majority").agents
 
 
 def test_a_rule_is_checked_at_the_end_of_its_simulation():

@@ -4,7 +4,6 @@
 import http.client
 import inspect
 import json
-import os
 import subprocess
 import sys
 import threading
@@ -129,7 +128,7 @@ LOCKED = 'acl { enabled = true, default_policy = "deny", tokens { initial_manage
 @pytest.mark.fake_consul(hcl=LOCKED)
 def test_options_reach_the_agent(consul_agent):
     consul_agent.kv["color"] = "blue"
-    assert consul_agent.environment["CONSUL_HTTP_TOKEN"] == "root"
+    assert consul_agent.token == "root"
     assert send(consul_agent, "GET", "/v1/kv/color") == 403
 
 
@@ -139,7 +138,6 @@ def test_a_token_has_only_its_rules(consul_cluster):
     token = consul_cluster.token_for('key "a" { policy = "read" }')
     statuses = [send(consul_cluster, "GET", f"/v1/kv/{key}?stale&token={token}") for key in "ab"]
     assert statuses == [200, 403]
-    assert "CONSUL_HTTP_TOKEN" not in os.environ
 
 
 @pytest.mark.parametrize("color", ["blue", "green"])

@@ -11,6 +11,14 @@
 
 With pytest, use the fixtures `consul_agent` and `consul_cluster`. To run your code in virtual
 time under random faults, use the marker `consul_simulation`.
+
+Each part has its own, shorter help:
+
+    help(fake_consul.start)       the arguments of a cluster, and of the marker `fake_consul`
+    help(fake_consul.FakeConsul)  addresses, tokens, services and waits
+    help(fake_consul.Faults)      all faults
+    help(fake_consul.actions)     what a wire rule can do to a response
+    help(fake_consul.Journal)     checks of your client's requests
 """
 
 from . import actions

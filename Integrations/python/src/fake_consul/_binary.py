@@ -22,7 +22,7 @@ def find_binary() -> str:
     if override:
         if not os.access(override, os.X_OK):
             raise FakeConsulError(f"FAKE_CONSUL_BINARY is {override}, which is not executable.")
-        return override
+        return os.path.abspath(override)
 
     try:
         installed = [Path(str(file.locate())) for file in files(NAME) or [] if file.name == NAME]
@@ -40,4 +40,4 @@ def find_binary() -> str:
             f"The {NAME} binary is missing. Reinstall it: pip install --force-reinstall {NAME}"
         )
 
-    return found
+    return os.path.abspath(found)

@@ -7,23 +7,29 @@ import asyncio
 import json
 import os
 import secrets
+import sys
 import time
 from abc import ABC, abstractmethod
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import datetime
+from functools import partial
 from typing import Any, Callable, Literal
 from urllib.parse import quote
 
+from . import _environment
+from ._certificates import Certificates
 from ._conditions import Condition
-from ._control import Control, HTTPControl, Rejected
+from ._control import Control, HTTPControl, Json, Rejected
 from ._http import Response, request
 from ._process import Process
 from ._values import parse_time
 from ._waiting import require_no_loop
 from .clock import Clock
+from .committed import CommittedData
 from .errors import FakeConsulError, InconclusiveError
-from .faults import Faults, inconclusive
+from .faults import Faults
 from .journal import Journal
 from .kv import KV
 
@@ -33,6 +39,11 @@ AGENT_TIMEOUT = 60
 """The timeout of requests to agents, in real seconds."""
 
 _POLL_INTERVAL = 0.02
+_RECOVERY_STEP = 2
+_MAX_RECOVERY_TIME = 600
+
+default_seed: int | None = None
+"""The seed from pytest's command line."""
 
 
 @dataclass(frozen=True)
@@ -47,6 +58,8 @@ class Agent:
     """Host and port of its HTTP API."""
     dns: str | None = field(hash=False)
     """Host and port of its DNS interface."""
+    https_address: str | None = field(default=None, hash=False)
+    """Host and port of its HTTPS API, or `None` if it has none."""
 
     @property
     def host(self) -> str:
@@ -93,6 +106,7 @@ def _agent(fields: dict[str, Any]) -> Agent:
         is_server=fields["server"],
         address=fields["http"][0],
         dns=next(iter(fields["dns"]), None),
+        https_address=next(iter(fields["https"]), None),
     )
 
 
@@ -138,6 +152,8 @@ class Cluster(ABC):
     faults: Faults
     journal: Journal
     kv: KV
+    committed: CommittedData
+    """The data that the first datacenter has committed up to now."""
 
     _NO_LEADER_ADVICE = "Wait for one with wait_for_leader()."
 
@@ -147,6 +163,11 @@ class Cluster(ABC):
         self.faults = Faults(control)
         self.journal = Journal(control)
         self.kv = KV(self._request_leader, self._token)
+        self.committed = CommittedData(self._read_committed)
+
+    def committed_in(self, datacenter: str) -> CommittedData:
+        """Like `committed`, for another datacenter."""
+        return CommittedData(partial(self._read_committed, datacenter=datacenter))
 
     @property
     def leader(self) -> str | None:
@@ -179,23 +200,33 @@ class Cluster(ABC):
         self,
         name: str,
         *,
+        id: str | None = None,
         port: int = 0,
         address: str = "",
         tags: Sequence[str] = (),
+        meta: Mapping[str, str] | None = None,
         status: str = "passing",
-    ) -> None:
-        """Registers or updates a service whose check is `passing`, `warning` or `critical`.
+    ) -> str:
+        """Registers an instance whose check is `passing`, `warning` or `critical`. Returns its ID.
+
+        The default ID consists of the name, the address and the port, such as `web-8000`. So
+        another address or port is another instance. A call with a known ID replaces that instance.
 
         It uses the first running client agent of the first datacenter, or else the first running
         server. As in Consul, the agent accepts the service without a leader, and syncs it later.
         """
-        check = {"TTL": "87600h", "Status": status}
+        if isinstance(tags, str):
+            raise TypeError(f"tags must be a list, such as [{tags!r}].")
+
+        service_id = id or "-".join(str(part) for part in (name, address, port) if part)
         service = {
             "Name": name,
+            "ID": service_id,
             "Port": port,
             "Address": address,
             "Tags": list(tags),
-            "Check": check,
+            "Meta": dict(meta or {}),
+            "Check": {"TTL": "87600h", "Status": status},
         }
 
         def attempt() -> Response:
@@ -207,7 +238,7 @@ class Cluster(ABC):
                 return response
 
             # An agent only saves a reported status, and ignores the initial one of a known check.
-            path = "/v1/agent/check/update/service:" + quote(name)
+            path = "/v1/agent/check/update/service:" + quote(service_id)
             return self._request(agent, "PUT", path, json.dumps({"Status": status}))
 
         code, body, _ = self._until_available(attempt)
@@ -215,6 +246,11 @@ class Cluster(ABC):
             raise FakeConsulError(
                 f"{name} was not registered: {code} {body.decode(errors='replace')}"
             )
+        return service_id
+
+    @abstractmethod
+    def _read_committed(self, **query: str | bool) -> Json:
+        """Returns the committed keys, instances and sessions that the query selects."""
 
     @abstractmethod
     def _token(self) -> str:
@@ -281,40 +317,85 @@ class FakeConsul(Cluster):
     address: str
     """The address for your application: the first client agent's, or else the first server's."""
     environment: dict[str, str]
-    """The variables, such as `CONSUL_HTTP_ADDR`, that point clients and `fake-consul sim` here."""
+    """The variables, such as `CONSUL_HTTP_ADDR`, that point clients and `fake-consul sim` here.
+
+    They have no ACL token.
+    """
+    token: str
+    """The management token, which `kv` and `register` use. It is empty without ACLs."""
     seed: int
     """The random seed. The same seed and the same calls produce the same run."""
     clock: Clock
 
-    def __init__(self, options: Sequence[str], seed: int) -> None:
-        self._process = Process(["-sim-seed", str(seed), *options])
+    def __init__(
+        self, options: Sequence[str], seed: int, https: bool, allow_inconclusive: bool
+    ) -> None:
+        self._certificates = Certificates() if https else None
+        tls = self._certificates.flags if self._certificates else []
+        try:
+            self._process = Process(["-sim-seed", str(seed), *tls, *options])
+        except BaseException:
+            self._remove_certificates()
+            raise
+
         self.seed = seed
+        self.token = self._process.token
         self.environment = self._process.environment
         self.address = self.environment["CONSUL_HTTP_ADDR"]
         control = HTTPControl(self.environment["CONSUL_SIM_ADDR"], self._process)
         super().__init__(control, Agents(control, self._process.ready["agents"]))
+        self.faults._allow_inconclusive = allow_inconclusive
         self.clock = Clock(control)
+
+    @property
+    def host(self) -> str:
+        """The IP address of `address`."""
+        return self._default_agent.host
+
+    @property
+    def port(self) -> int:
+        """The port of `address`."""
+        return self._default_agent.port
 
     @property
     def url(self) -> str:
         """`address` as a URL."""
         return "http://" + self.address
 
+    @property
+    def https_url(self) -> str:
+        """The URL of the same agent's HTTPS API. Raises `FakeConsulError` if it has none."""
+        if (address := self._default_agent.https_address) is None:
+            raise FakeConsulError("The simulation doesn't serve HTTPS. Start it with https=True.")
+        return "https://" + address
+
+    @property
+    def ca_file(self) -> str:
+        """The path of the PEM file that clients must trust. It needs `https=True`."""
+        if self._certificates is None:
+            raise FakeConsulError("The simulation has no CA file. Start it with https=True.")
+        return self._certificates.ca_file
+
+    @property
+    def _default_agent(self) -> Agent:
+        return next(agent for agent in self.agents.values() if agent.address == self.address)
+
     def wait_until(self, condition: Callable[[], object], timeout: float = 30) -> None:
         """Waits until the condition is true. Raises `TimeoutError` after `timeout` real seconds.
 
-        The condition returns a Boolean. A failed assertion counts as false. On a running asyncio
-        loop, this raises `FakeConsulError`: use `wait_until_async`.
+        The condition returns a Boolean. A failed assertion, a `KeyError` and an `IndexError` count
+        as false, so `lambda: sim.kv["done"] == b"1"` waits for the key. On a running asyncio loop,
+        this raises `FakeConsulError`: use `wait_until_async`.
         """
         require_no_loop("wait_until")
-        checked, end = Condition(condition), time.monotonic() + timeout
+        checked, end = Condition(condition, waits=True), time.monotonic() + timeout
         while not checked.is_true("Use `await wait_until_async(...)`."):
-            self._require_time_left(end, timeout, checked.failed_assertion)
+            self._require_time_left(end, timeout, checked.error)
             time.sleep(_POLL_INTERVAL)
 
     async def wait_until_async(self, condition: Callable[[], object], timeout: float = 30) -> None:
         """Like `wait_until`, but lets other asyncio tasks run. The condition may be `async`."""
-        checked, end = Condition(condition), time.monotonic() + timeout
+        checked, end = Condition(condition, waits=True), time.monotonic() + timeout
         while True:
             result = checked.start()
             if not isinstance(result, bool):
@@ -322,12 +403,12 @@ class FakeConsul(Cluster):
                 try:
                     result = await asyncio.wait_for(checked.finish(result), limit)
                 except asyncio.TimeoutError:
-                    self._require_time_left(end, timeout, checked.failed_assertion)
+                    self._require_time_left(end, timeout, checked.error)
                     raise  # It is the condition's own timeout.
             if result:
                 return
 
-            self._require_time_left(end, timeout, checked.failed_assertion)
+            self._require_time_left(end, timeout, checked.error)
             await asyncio.sleep(_POLL_INTERVAL)
 
     def wait_for_leader(self, timeout: float = 30) -> str:
@@ -357,29 +438,71 @@ class FakeConsul(Cluster):
         self.clock.resume()
 
     def stop(self) -> None:
-        """Stops the simulation."""
+        """Stops the simulation, and restores the environment variables."""
+        _environment.withdraw(self)
         self._process.stop()
+        self._remove_certificates()
 
     def __enter__(self) -> FakeConsul:
         return self
 
-    def __exit__(self, error_type: object, *_: object) -> None:
-        death = self._unexpected_exit()
-        gap = None if death or error_type else self.faults._first_gap()
-        self.stop()
-        if death and error_type is None:
-            raise FakeConsulError(death)
-        if gap:
-            raise InconclusiveError(inconclusive(gap))
+    def __exit__(self, error_type: type[BaseException] | None, *_: object) -> None:
+        try:
+            if error_type is None:
+                self._require_evidence()
+            elif issubclass(error_type, Exception):
+                print(f"fake-consul: seed {self.seed}", self._describe(), sep="\n", file=sys.stderr)
+        finally:
+            self.stop()
 
-    def _unexpected_exit(self) -> str | None:
-        """Returns an error message if the process has exited without a call to `stop()`."""
-        if not self._process.has_died:
-            return None
-        return f"The simulation exited unexpectedly. {self._process.explain()}"
+    def _remove_certificates(self) -> None:
+        if self._certificates:
+            self._certificates.remove()
+
+    def _require_evidence(self, first_fault: int = 0) -> None:
+        """Raises if the process has died, or a fault has had no effect."""
+        if self._process.has_died:
+            raise FakeConsulError(f"The simulation exited unexpectedly. {self._process.explain()}")
+        if gap := self.faults._first_gap(first_fault):
+            raise InconclusiveError(
+                f"INCONCLUSIVE: {gap}. To accept that, pass allow_inconclusive=True to the marker "
+                "fake_consul, or to start()."
+            )
+
+    def _describe(self) -> str:
+        """Returns the active faults and the last requests, for the report of a failure."""
+        try:
+            lines = [f"Fault: {fault!r}" for fault in self.faults.active()]
+            requests = [f"  {request}" for request in self.journal.requests(limit=10)]
+        except FakeConsulError as error:
+            return str(error)
+        return "\n".join([*lines, "Last requests:" if requests else "No requests", *requests])
+
+    def _recover(self) -> None:
+        """Advances the clock until the cluster works, and can survive the next crash."""
+        for _ in range(_MAX_RECOVERY_TIME // _RECOVERY_STEP):
+            if self._has_recovered():
+                return
+            self.clock.advance(_RECOVERY_STEP, heartbeats="keep")
+        raise FakeConsulError(
+            "The shared cluster has not recovered from the faults of an earlier test. "
+            "Give that test its own cluster."
+        )
+
+    def _has_recovered(self) -> bool:
+        # A server that was down returns without its vote.
+        servers = (agent for agent in self.cluster()["agents"] if agent.get("raft"))
+        if not self._ready_leader() or not all(server["voter"] for server in servers):
+            return False
+
+        # An agent holds the request while it knows no leader.
+        with suppress(OSError):
+            target = "/v1/catalog/nodes?consistent"
+            return request(self.address, "GET", target, None, timeout=1).status == 200
+        return False
 
     def _require_time_left(
-        self, end: float, timeout: float, cause: AssertionError | None = None
+        self, end: float, timeout: float, cause: Exception | None = None
     ) -> None:
         self._process.require_running()
         if time.monotonic() >= end:
@@ -390,18 +513,12 @@ class FakeConsul(Cluster):
         is_paused = self._control.call("GET", "/clock")["mode"] == "paused"
         return " The clock is paused." if is_paused else ""
 
-    def token_for(self, rules: str) -> str:
-        """Like `Cluster.token_for`, but also removes the management token from `os.environ`.
-
-        py-consul would prefer that to the token that you pass to it.
-        """
-        token = super().token_for(rules)
-        if os.environ.get("CONSUL_HTTP_TOKEN") == self._token():
-            del os.environ["CONSUL_HTTP_TOKEN"]
-        return token
+    def _read_committed(self, **query: str | bool) -> Json:
+        data: Json = self._control.call("GET", "/committed", query=query)
+        return data
 
     def _token(self) -> str:
-        return self.environment.get("CONSUL_HTTP_TOKEN", "")
+        return self.token
 
 
 def start(
@@ -414,14 +531,19 @@ def start(
     consul_version: str | None = None,
     seed: int | None = None,
     acl: Literal["deny", "allow"] | None = None,
+    seed_data: str | os.PathLike[str] | None = None,
+    https: bool = False,
     hcl: str | None = None,
     paused: bool = False,
+    allow_inconclusive: bool = False,
     options: Sequence[str] = (),
 ) -> FakeConsul:
     """Starts a simulation. Stop it with `stop()`, or use it in a `with` block:
 
         with fake_consul.start(servers=3) as sim:
             ...
+
+    Until it stops, `CONSUL_HTTP_ADDR` is its address, and other `CONSUL_` variables are hidden.
 
     As in production, a cluster has a client agent for your application to talk to, so a server
     crash doesn't disconnect it. Use `clients` to get more client agents, or none.
@@ -435,18 +557,35 @@ def start(
     - `instances`: the number of simulated instances per service: `{"web": 5, "db": 2}`.
     - `consul_version`: the Consul release to simulate, such as `"1.22"`.
     - `seed`: reproduces a run. Random by default.
-    - `acl`: enables ACLs with this default policy. `CONSUL_HTTP_TOKEN` is then the management
-      token, and `token_for` returns one with fewer permissions.
+    - `acl`: enables ACLs with this default policy. Your code is anonymous until you give it a token
+      from `token_for`, or the management token `token`.
+    - `seed_data`: a folder with the keys, services and ACLs to start with.
+    - `https`: every agent also serves HTTPS. Give your client `https_url` and `ca_file`.
     - `hcl`: settings for all agents, such as `'session_ttl_min = "1s"'`.
     - `paused`: starts with the clock paused.
+    - `allow_inconclusive`: accepts faults that are known to have had no effect.
     - `options`: other flags of `fake-consul run`, such as `["-config-file", "server.hcl"]`.
     """
+    if os.environ.get("FAKE_CONSUL_ENCLOSING"):
+        raise FakeConsulError(
+            "The tests run inside `fake-consul run` or a scenario, whose faults would not reach "
+            "this fixture's cluster. Run pytest directly, or connect to CONSUL_HTTP_ADDR without "
+            "the fixture. To start a second cluster anyway, unset FAKE_CONSUL_ENCLOSING."
+        )
+
     flags = cluster_flags(
         "-sim-", 1, servers, clients, datacenters, from_, instances, consul_version, acl, hcl
     )
+    if seed_data is not None:
+        flags.append(f"-sim-seed-data={os.fspath(seed_data)}")
     if paused:
         flags.append("-sim-paused")
-    return FakeConsul([*flags, *options], secrets.randbelow(2**32) if seed is None else seed)
+    if seed is None:
+        seed = secrets.randbelow(2**32) if default_seed is None else default_seed
+
+    simulation = FakeConsul([*flags, *options], seed, https, allow_inconclusive)
+    _environment.export(simulation)
+    return simulation
 
 
 def cluster_flags(

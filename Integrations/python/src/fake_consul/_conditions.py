@@ -14,29 +14,40 @@ __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 class Condition:
     """A function that returns a Boolean. A failed assertion counts as false."""
 
-    failed_assertion: AssertionError | None = None
-    """The reason why the condition was last false, if it has assertions."""
+    error: Exception | None = None
+    """The exception that has last made the condition false, if any."""
 
-    def __init__(self, function: Callable[[], object], origin: TracebackType | None = None) -> None:
-        """`origin` is the place that the error for a wrong result points to."""
+    def __init__(
+        self,
+        function: Callable[[], object],
+        origin: TracebackType | None = None,
+        *,
+        waits: bool = False,
+    ) -> None:
+        """`origin` is the place that the error for a wrong result points to.
+
+        If the caller `waits` for the condition, a missing key or element counts as false too.
+        """
         if not callable(function):
             _discard(function)
             raise TypeError("The condition must be a function, such as `lambda: worker.is_leader`.")
         self._function = function
         self._origin = origin
+        self._false_errors = (AssertionError, LookupError) if waits else (AssertionError,)
 
     @property
     def detail(self) -> str:
-        """The failed assertion, as the end of a message."""
-        text = str(self.failed_assertion or "")[:4000].encode(errors="replace").decode()
+        """The error, as the end of a message."""
+        text = repr(self.error) if isinstance(self.error, LookupError) else str(self.error or "")
+        text = text[:4000].encode(errors="replace").decode()
         return text and f": {text}"
 
     def start(self) -> Any:
         """Returns a Boolean, or an awaitable to pass to `finish`."""
-        self.failed_assertion = None
+        self.error = None
         try:
             result = self._function()
-        except AssertionError as error:
+        except self._false_errors as error:
             return self._record(error)
         return result if type(result) is bool or inspect.isawaitable(result) else self._read(result)
 
@@ -44,7 +55,7 @@ class Condition:
         try:
             while inspect.isawaitable(result):
                 result = await result
-        except AssertionError as error:
+        except self._false_errors as error:
             return self._record(error)
         return self._read(result)
 
@@ -55,8 +66,8 @@ class Condition:
         _discard(result)
         raise self._wrong_result("an awaitable", advice)
 
-    def _record(self, error: AssertionError) -> bool:
-        self.failed_assertion = error
+    def _record(self, error: Exception) -> bool:
+        self.error = error
         return False
 
     def _read(self, result: object) -> bool:

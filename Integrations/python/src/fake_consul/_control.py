@@ -28,7 +28,7 @@ class Control(ABC):
     def call(
         self, method: str, path: str, body: Json | None = None, *, query: Json | None = None
     ) -> Any:
-        target = "/sim/v1" + path + ("?" + urlencode(without_none(query)) if query else "")
+        target = "/sim/v1" + path + ("?" + _encode(query) if query else "")
         status, text = self._send(method, target, None if body is None else without_none(body))
         if status != 200:
             raise Rejected(text.strip())
@@ -68,6 +68,12 @@ class HTTPControl(Control):
                 f"The simulation is not responding ({error}). {self._process.explain()}"
             ) from None
         return response.status, response.body.decode()
+
+
+def _encode(query: Json) -> str:
+    """Repeats the parameter of a list."""
+    fields = without_none(query).items()
+    return urlencode([(k, json.dumps(v) if isinstance(v, bool) else v) for k, v in fields], True)
 
 
 def without_none(fields: Json | None) -> Json:

@@ -24,6 +24,9 @@ __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 # The simulation therefore stops even if this process is killed.
 _COMMAND = ["/bin/sh", "-c", "env | grep ^CONSUL_; echo; exec cat > /dev/null"]
 
+# The beginnings of the names of the variables that point to a simulation.
+_ADDRESSES = ("CONSUL_HTTP_ADDR", "CONSUL_DNS_ADDR", "CONSUL_SIM_")
+
 START_TIMEOUT = 60
 
 
@@ -38,7 +41,9 @@ class Process:
     """A `fake-consul` process that runs until `stop()` is called."""
 
     environment: dict[str, str]
-    """The environment variables that point clients to the simulation."""
+    """The environment variables that point clients to the simulation. They have no ACL token."""
+    token: str
+    """The management token, or an empty string without ACLs."""
     ready: dict[str, Any]
     """The content of the ready file."""
 
@@ -63,6 +68,8 @@ class Process:
                 stdin=subprocess.PIPE,
                 stdout=subprocess.PIPE,
                 stderr=self._log,
+                # A copy needs the other variables, such as the token, to read its source.
+                env={k: v for k, v in os.environ.items() if not k.startswith(_ADDRESSES)},
                 start_new_session=True,
             )
             assert self._process.stdout is not None
@@ -72,12 +79,15 @@ class Process:
                     f"The simulation has no leader after {START_TIMEOUT}s. {self.log_tail()}"
                 )
 
-            self.environment = {}
+            self.environment, self.token = {}, ""
             for line in self._process.stdout:
                 if line == b"\n":
                     break
                 name, _, value = line.decode().strip().partition("=")
-                self.environment[name] = value
+                if name == "CONSUL_SIM_MANAGEMENT_TOKEN":
+                    self.token = value
+                elif name.startswith(_ADDRESSES):
+                    self.environment[name] = value
             else:
                 self.stop()
                 raise FakeConsulError(f"The simulation did not start: {self.log_tail()}")

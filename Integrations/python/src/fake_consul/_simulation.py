@@ -31,7 +31,6 @@ from ._virtual.programs import Program
 from ._virtual.run import Run
 from ._virtual.scheduler import SECOND
 from ._waiting import running_loop
-from .committed import CommittedData
 from .errors import FakeConsulError
 
 __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
@@ -53,8 +52,6 @@ class Simulation(Cluster):
     """The servers of all datacenters."""
     clients: list[Agent]
     """The client agents of all datacenters."""
-    committed: CommittedData
-    """The data that the first datacenter has committed up to now."""
 
     _NO_LEADER_ADVICE = f"None was elected within {_HELPER_TIMEOUT}s, so undo your faults first."
 
@@ -66,17 +63,12 @@ class Simulation(Cluster):
         self.seed = run.seed
         self.servers = [agent for agent in agents if agent.is_server]
         self.clients = [agent for agent in agents if not agent.is_server]
-        self.committed = CommittedData(run.committed)
         # Processes and the test keep their agents, which must follow a machine to its new address.
         run.on_address = lambda new: vars(self.agents[new["name"]]).update(vars(_agent(new)))
         run.on_return = self._on_return
 
     def __repr__(self) -> str:
         return f"<simulation with seed {self.seed}>"
-
-    def committed_in(self, datacenter: str) -> CommittedData:
-        """Like `committed`, for another datacenter."""
-        return CommittedData(partial(self._run.committed, datacenter=datacenter))
 
     def spawn(self, work: Awaitable[T]) -> asyncio.Future[T]:
         """Starts a task, such as your service's main loop. The run fails as soon as it raises.
@@ -245,7 +237,7 @@ class Simulation(Cluster):
             self._scheduler.abort(FakeConsulError(message))
 
     def _fail(self, failure: Failure, condition: Condition) -> None:
-        if error := condition.failed_assertion:
+        if error := condition.error:
             message = failure.message + condition.detail
             failure = replace(failure, message=message, traceback=error.__traceback__)
         # A condition that reads the wrong copy fails in every run.
@@ -282,11 +274,12 @@ class Simulation(Cluster):
         """Waits until the condition is true, and fails the run after `within` virtual seconds.
 
         The condition is checked after every event. It may be `async`, or send requests; then it is
-        checked every 100 ms. On an event loop, await the result. Elsewhere, the call blocks.
+        checked every 100 ms. A `KeyError` or an `IndexError` counts as false. On an event loop,
+        await the result. Elsewhere, the call blocks.
         """
         self._run.require_inside()
         site = CallSite()
-        checked = Condition(condition, site.traceback)
+        checked = Condition(condition, site.traceback, waits=True)
         failure = site.failure(f'"{name}" was still false after {within:g}s')
         gap = site.describe(f'"{name}"') + " was never true: await it in the test"
         wait = Eventually(self._run, checked, within, partial(self._fail, failure, checked))
@@ -345,6 +338,9 @@ class Simulation(Cluster):
                     return response
             self._scheduler.sleep(_HELPER_INTERVAL)
         return request()
+
+    def _read_committed(self, **query: str | bool) -> Json:
+        return self._run.committed(**query)
 
     def _token(self) -> str:
         return str(self._run.description["helper_token"])

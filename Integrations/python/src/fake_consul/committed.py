@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: MIT
-"""The data that Consul has committed, for invariants."""
+"""The data that Consul has committed, for assertions and invariants."""
 
 from __future__ import annotations
 
 from base64 import b64decode
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Callable
 
 from ._control import Json
@@ -34,12 +34,33 @@ class ServiceEntry:
     port: int
     passing: bool
     """True if all of its checks and those of its node are passing."""
+    status: str
+    """The worst status of those checks: `passing`, `warning` or `critical`."""
+    tags: tuple[str, ...]
+    meta: dict[str, str] = field(hash=False)
+
+
+def _entry(fields: Json) -> ServiceEntry:
+    statuses = {check["status"] for check in fields["checks"]}
+    return ServiceEntry(
+        id=fields["id"],
+        node=fields["node"],
+        host=fields["host"],
+        port=fields["port"],
+        passing=fields["passing"],
+        status=next(
+            (status for status in ("critical", "warning") if status in statuses), "passing"
+        ),
+        tags=tuple(fields["tags"]),
+        meta=dict(fields["meta"]),
+    )
 
 
 class CommittedData:
     """Every write that a server has applied, whether or not its client got a response.
 
-    Reading it sends no request, takes no virtual time and ignores ACLs. It works without a leader.
+    Reading it sends no request to Consul, takes no virtual time and ignores ACLs. It works
+    without a leader.
     """
 
     def __init__(self, read: Callable[..., Json]) -> None:
@@ -60,5 +81,5 @@ class CommittedData:
 
     def instances(self, service: str, *, passing_only: bool = False) -> list[ServiceEntry]:
         """Returns the instances of a service, sorted by node and ID."""
-        entries = [ServiceEntry(**entry) for entry in self._read(service=service)["instances"]]
+        entries = map(_entry, self._read(service=service, details=True)["instances"])
         return [entry for entry in entries if entry.passing or not passing_only]

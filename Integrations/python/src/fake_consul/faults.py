@@ -27,6 +27,7 @@ class Fault:
     A `with` block raises `InconclusiveError` if the fault is known to have touched nothing,
     unless it was injected with `allow_inconclusive`. It also does if asyncio tasks had no chance to
     run during the block. Without a `with` block, the pytest fixtures check at the end of the test.
+    At that time, any fault is inconclusive if no client has used the simulation.
     """
 
     def __init__(self, control: Control, response: Json, allow_inconclusive: bool = False) -> None:
@@ -34,7 +35,7 @@ class Fault:
         self._counts_requests = "applied" in response
         self._allow_inconclusive = allow_inconclusive
         self._needs_evidence = "verdict" in response or "warning" in response
-        self._needs_check = self._needs_evidence and not allow_inconclusive
+        self._needs_check = not allow_inconclusive
         self._is_loop_blocked = False
         self.id: str = response["id"]
         self.kind: str = response["kind"]
@@ -62,13 +63,15 @@ class Fault:
 
     def __exit__(self, error_type: object, *_: object) -> None:
         self.undo()
-        self._needs_check = False
+        # The test may catch the error, so its end still checks the fault.
         if error_type is not None or self._allow_inconclusive:
             return
 
         if self._needs_evidence:
             if gap := self._gap():
-                raise InconclusiveError(inconclusive(gap))
+                raise InconclusiveError(
+                    f"INCONCLUSIVE: {gap}. To accept that, pass allow_inconclusive=True."
+                )
         elif self._is_loop_blocked and running_loop() and len(asyncio.all_tasks()) > 1:
             raise InconclusiveError(
                 f"INCONCLUSIVE: no other asyncio task ran during {self!r}. "
@@ -76,6 +79,7 @@ class Fault:
             )
 
     def _gap(self) -> str | None:
+        self._needs_check = False
         state = self._control.call("GET", f"/faults/{self.id}")
         if "warning" in state:
             warnings.warn(state["warning"], stacklevel=3)
@@ -105,6 +109,7 @@ class Faults:
     def __init__(self, control: Control) -> None:
         self._control = control
         self._injected: list[Fault] = []
+        self._allow_inconclusive = False
 
     def crash(self, selector: str, *, lifetime: Duration | None = None) -> Fault:
         """Kills processes and closes their ports. They restart when the fault is undone.
@@ -518,21 +523,19 @@ class Faults:
     ) -> Fault:
         fault = {"kind": kind, "for": duration_text(lifetime), **fields}
         response = self._control.call("POST", "/faults", fault)
-        self._injected.append(Fault(self._control, response, allow_inconclusive))
+        is_allowed = allow_inconclusive or self._allow_inconclusive
+        self._injected.append(Fault(self._control, response, is_allowed))
         return self._injected[-1]
 
-    def _first_gap(self) -> str | None:
-        """Returns the reason if a fault outside a `with` block has touched nothing."""
-        for fault in self._injected:
+    def _first_gap(self, first_fault: int = 0) -> str | None:
+        """Checks the faults that no `with` block has checked. Returns the first one's complaint."""
+        gaps = []
+        for fault in self._injected[first_fault:]:
             # The counts are gone if the test has stopped or reset the simulation.
             with suppress(FakeConsulError):
                 if fault._needs_check and (gap := fault._gap()):
-                    return gap
-        return None
-
-
-def inconclusive(reason: str) -> str:
-    return f"INCONCLUSIVE: {reason}. To accept that, pass allow_inconclusive=True."
+                    gaps.append(gap)
+        return next(iter(gaps), None)
 
 
 def _group(group: Group) -> list[str]:

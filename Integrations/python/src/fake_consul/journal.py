@@ -3,15 +3,17 @@
 
 from __future__ import annotations
 
-import warnings
+from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
-from ._control import Control, Json
+from ._control import Control, Json, without_none
 from ._values import Duration, Query, duration_text, parse_duration, parse_time, time_text
 from .errors import InconclusiveError
 
 __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
+
+_CAPACITY = 10_000
 
 
 @dataclass(frozen=True)
@@ -36,6 +38,11 @@ class Request:
     """How long a blocking query waited for a change."""
     rule: str | None
     """The `id` of the wire rule that was applied, or the name of its named failure."""
+    body: str | None
+    """The request's body, with its secrets replaced.
+
+    `None` if the journal doesn't have it. It keeps the newest 32 MiB, and none in simulation tests.
+    """
 
     def __str__(self) -> str:
         target = self.path + ("?" + self.query if self.query else "")
@@ -62,11 +69,12 @@ def _request(entry: Json) -> Request:
         duration=duration("duration"),
         blocked_for=duration("blocked_for"),
         rule=entry.get("rule"),
+        body=entry.get("body"),
     )
 
 
 class Journal:
-    """The last 10,000 requests that clients sent to the agents, including those of `kv`."""
+    """The last 10,000 requests that clients sent to the agents, without those of your setup."""
 
     def __init__(self, control: Control) -> None:
         self._control = control
@@ -78,16 +86,28 @@ class Journal:
         path: str | None = None,
         agent: str | None = None,
         status: int | str | None = None,
+        headers: Mapping[str, str] | None = None,
+        body: str | None = None,
         since: datetime | None = None,
         limit: int | None = None,
     ) -> list[Request]:
         """Returns the requests that match all arguments, oldest first.
 
         `*` in a path is a wildcard. A status is a number, a class such as `"5xx"`, or for DNS a
-        name such as `"NXDOMAIN"`. `limit` keeps only the newest requests.
+        name such as `"NXDOMAIN"`. Each of the `headers` must have exactly that value, and the
+        request's body must contain the text `body`. `limit` keeps only the newest requests.
         """
-        match = {"method": method, "path": path, "agent": agent, "status": status}
-        query = {**match, "since": time_text(since), "limit": limit}
+        query = {
+            "method": method,
+            "path": path,
+            "agent": agent,
+            "status": status,
+            "header": [f"{name}:{value}" for name, value in (headers or {}).items()],
+            "body": body,
+            "since": time_text(since),
+            "limit": _CAPACITY if limit is None else limit,
+            "bodies": True,
+        }
         return [_request(entry) for entry in self._control.call("GET", "/journal", query=query)]
 
     def verify(
@@ -103,16 +123,20 @@ class Journal:
         query: Query | None = None,
         agent: str | None = None,
         status: int | str | None = None,
+        headers: Mapping[str, str] | None = None,
+        body: str | None = None,
         since: datetime | None = None,
         allow_skipped_time: bool = False,
         allow_inconclusive: bool = False,
     ) -> str:
         """Raises `AssertionError` unless the matching requests meet the expectation.
 
-        Returns the evidence, such as `12 requests, 0 matching`. Requests of `kv` and `register`
-        don't count. Raises `InconclusiveError` if no request matches, or the journal has dropped
-        some; with `allow_inconclusive`, it returns that reason. Warns if a port that a client uses
-        was closed. To pass an expectation of 0, a client must have sent a request at some time.
+        The filters are those of `requests`. Returns the evidence: `12 requests, 0 matching`.
+        To pass an expectation of 0, a client must have sent a request at some time.
+
+        Raises `InconclusiveError` if no request matches, if the journal has dropped some, or if a
+        closed port may have hidden requests from an upper limit. With `allow_inconclusive`, it
+        returns that reason.
 
         A client's timers miss the time that `clock.advance` skips, so a count is then inconclusive.
         Pass `allow_skipped_time=True` if your client would not have sent anything in that time.
@@ -123,13 +147,18 @@ class Journal:
             consul_agent.journal.verify(at_most_per_second=5)  # no retry storm
             consul_agent.journal.verify(no_index_older_than="10s")  # no blocking query is behind
         """
-        match = {"method": method, "path": path, "query": query, "agent": agent, "status": status}
+        match = {
+            "method": method,
+            "path": path,
+            "query": query,
+            "agent": agent,
+            "status": status,
+            "headers": dict(headers) if headers else None,
+            "body": body,
+            "since": time_text(since),
+        }
         check = {
-            "match": {
-                name: value
-                for name, value in {**match, "since": time_text(since)}.items()
-                if value is not None
-            },
+            "match": without_none(match),
             "exactly": exactly,
             "at_least": at_least,
             "at_most": at_most,
@@ -148,8 +177,6 @@ class Journal:
             else:
                 advice = "To accept that, pass allow_inconclusive=True."
             raise InconclusiveError(f"INCONCLUSIVE: {reason}. {advice}")
-        if "warning" in result:
-            warnings.warn(result["warning"], stacklevel=2)
         return reason
 
     def clear(self) -> None:

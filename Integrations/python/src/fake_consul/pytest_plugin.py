@@ -1,18 +1,18 @@
 # SPDX-License-Identifier: MIT
-"""The fixtures `consul_agent` and `consul_cluster`."""
+"""The fixtures `consul_agent` and `consul_cluster`, and the checks at the end of each test."""
 
 from __future__ import annotations
 
-import os
 from collections.abc import Generator, Iterator
+from contextlib import suppress
 from typing import Any
 from weakref import WeakKeyDictionary
 
 import pytest
 
+from . import _cluster, _environment
 from ._cluster import FakeConsul, default_size_flag, start
-from .errors import FakeConsulError
-from .faults import inconclusive
+from .errors import FakeConsulError, InconclusiveError
 
 __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 
@@ -20,6 +20,7 @@ pytest_plugins = ["fake_consul._pytest_simulation"]
 
 # pytest loads this module in every project, so it must not need a recent release, as a stash would.
 _used: WeakKeyDictionary[pytest.Item, list[FakeConsul]] = WeakKeyDictionary()
+_shared: dict[FakeConsul, _Shared] = {}
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -41,26 +42,31 @@ def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line(
         "markers",
         "fake_consul(servers, clients, datacenters, from_, instances, consul_version, seed, "
-        "acl, hcl, paused, options): start a separate simulation with these arguments of "
-        "fake_consul.start().",
+        "acl, seed_data, https, hcl, paused, allow_inconclusive, options): start a separate "
+        "simulation with these arguments of fake_consul.start().",
     )
+
+    # A plugin's tests can run pytest inside pytest.
+    outer_seed = _cluster.default_seed
+    _cluster.default_seed = config.getoption("--sim-seed")
+    config.add_cleanup(lambda: setattr(_cluster, "default_seed", outer_seed))
 
 
 class _Session:
-    """The process that tests share. It is reset before each test."""
+    """The process that the tests with `consul_agent` use in turn. It is reset before each test."""
 
-    def __init__(self, seed: int | None) -> None:
-        self._seed = seed
+    def __init__(self) -> None:
         self._consul: FakeConsul | None = None
 
     def fresh(self) -> FakeConsul:
         if self._consul is not None:
             try:
                 self._consul.reset()
+                _environment.export(self._consul)
                 return self._consul
             except FakeConsulError:  # an earlier test killed it
                 self._consul.stop()
-        self._consul = start(seed=self._seed)
+        self._consul = start()
         return self._consul
 
     def stop(self) -> None:
@@ -69,8 +75,8 @@ class _Session:
 
 
 @pytest.fixture(scope="session")
-def _consul_session(request: pytest.FixtureRequest) -> Iterator[_Session]:
-    session = _Session(request.config.getoption("--sim-seed"))
+def _consul_session() -> Iterator[_Session]:
+    session = _Session()
     yield session
     session.stop()
 
@@ -81,11 +87,12 @@ def consul_agent(request: pytest.FixtureRequest) -> Iterator[FakeConsul]:
 
     During the test, `CONSUL_HTTP_ADDR` is its address. The tests of a session share one process.
     """
-    _require_not_enclosed()
     if request.node.get_closest_marker("fake_consul"):
         yield from _start(request)
     else:
-        yield from _serve(request, request.getfixturevalue("_consul_session").fresh())
+        simulation = request.getfixturevalue("_consul_session").fresh()
+        yield simulation
+        _environment.withdraw(simulation)
 
 
 @pytest.fixture
@@ -95,71 +102,131 @@ def consul_cluster(request: pytest.FixtureRequest) -> Iterator[FakeConsul]:
     During the test, `CONSUL_HTTP_ADDR` is the client agent's address. To configure the cluster,
     mark the test: `@pytest.mark.fake_consul(servers=5, seed=7)`.
     """
-    _require_not_enclosed()
     yield from _start(request, default_servers=3)
 
 
-def _require_not_enclosed() -> None:
-    """A fixture can't join the enclosing simulation: each test needs its own data and faults."""
-    if os.environ.get("FAKE_CONSUL_ENCLOSING"):
-        raise FakeConsulError(
-            "The tests run inside `fake-consul run` or a scenario, whose faults would not reach "
-            "this fixture's cluster. Run pytest directly, or connect to CONSUL_HTTP_ADDR without "
-            "the fixture. To start a second cluster anyway, unset FAKE_CONSUL_ENCLOSING."
-        )
-
-
 def _start(request: pytest.FixtureRequest, default_servers: int = 1) -> Iterator[FakeConsul]:
-    """Starts a simulation for one test, with the arguments of its marker."""
-    marker = request.node.get_closest_marker("fake_consul") or pytest.mark.fake_consul.mark
-    arguments: dict[str, Any] = {"seed": request.config.getoption("--sim-seed"), **marker.kwargs}
+    """Starts a simulation for one test, with the arguments of its markers."""
+    # A test's marker adds to those of its class and module, so that it can't drop their ACLs.
+    arguments: dict[str, Any] = {}
+    for marker in reversed(list(request.node.iter_markers("fake_consul"))):
+        if marker.args:
+            raise TypeError("The marker fake_consul takes only keywords, such as servers=3.")
+        arguments.update(marker.kwargs)
+
     arguments["options"] = [default_size_flag(default_servers), *arguments.get("options", ())]
-    simulation = start(*marker.args, **arguments)
-    try:
-        yield from _serve(request, simulation)
-    finally:
-        simulation.stop()
+    simulation = start(**arguments)
+    yield simulation
+    simulation.stop()
 
 
-def _serve(request: pytest.FixtureRequest, simulation: FakeConsul) -> Iterator[FakeConsul]:
-    """Points the test's clients to the simulation, and hides other `CONSUL_` variables."""
-    _used.setdefault(request.node, []).append(simulation)
-    with pytest.MonkeyPatch.context() as patch:
-        for name in list(os.environ):
-            if name.startswith("CONSUL_"):
-                patch.delenv(name)
-        for name, value in simulation.environment.items():
-            patch.setenv(name, value)
-        yield simulation
+class _Shared:
+    """A simulation of a fixture that outlives a test. Each test's faults end with that test."""
+
+    def __init__(self, simulation: FakeConsul, fixture: str) -> None:
+        self.simulation = simulation
+        self.fixture = fixture
+        self.first_fault = 0
+        """The index of the test's first fault."""
+        self._recovered_faults = 0
+        self._clock: dict[str, Any] | None = None
+        """The clock's setting at the beginning of the test. `None` between tests."""
+
+    def prepare(self) -> None:
+        """Runs before the setup of each test."""
+        _environment.export(self.simulation)
+        self._recover()
+        self.simulation.journal.clear()
+
+    def begin_test(self) -> None:
+        """Runs after the setup of the wider fixtures, whose faults outlive the test."""
+        if self._clock is None:
+            self.first_fault = len(self.simulation.faults._injected)
+            clock = self.simulation._control.call("GET", "/clock")
+            rate = clock["rate"] if clock["mode"] == "running" else None
+            self._clock = {"mode": clock["mode"], "rate": rate}
+
+    def end_test(self) -> None:
+        clock, self._clock = self._clock, None
+        if clock is not None:
+            for fault in self.simulation.faults._injected[self.first_fault :]:
+                fault._needs_check = False
+                fault.undo()
+            self.simulation._control.call("PUT", "/clock", clock)
+            self._recover()
+
+    def _recover(self) -> None:
+        faults = self.simulation.faults
+        # The fault of a wider fixture may keep the cluster from working.
+        if len(faults._injected) != self._recovered_faults and not faults.active():
+            self.simulation._recover()
+            self._recovered_faults = len(faults._injected)
+
+
+def _shared_by(item: pytest.Item) -> list[_Shared]:
+    for stopped in _shared.keys() - _environment.exported():
+        del _shared[stopped]
+    names = getattr(item, "fixturenames", ())
+    return [shared for shared in _shared.values() if shared.fixture in names]
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_fixture_setup(request: pytest.FixtureRequest) -> Generator[None, Any, None]:
+    """Finds the simulations that a fixture starts."""
+    if request.scope == "function":
+        with suppress(FakeConsulError):  # The test's call reports a simulation that has died.
+            for shared in _shared_by(request.node):
+                shared.begin_test()
+
+    before = _environment.exported()
+    yield
+    for simulation in _environment.exported():
+        if simulation in before:
+            continue
+        if request.scope == "function":
+            _used.setdefault(request.node, []).append(simulation)
+        else:
+            _shared[simulation] = _Shared(simulation, str(request.fixturename))
+
+
+def pytest_runtest_setup(item: pytest.Item) -> None:
+    for shared in _shared_by(item):
+        shared.prepare()
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_call(item: pytest.Item) -> None:
+    for shared in _shared_by(item):
+        shared.begin_test()
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_teardown(item: pytest.Item) -> None:
+    """Ends the test's faults first, so that the teardown of other fixtures can use Consul."""
+    for shared in _shared_by(item):
+        with suppress(FakeConsulError):  # The setup of the next test reports the problem.
+            shared.end_test()
 
 
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
-    """Fails a test whose simulation has died, or whose wire rule had no effect.
+    """Fails a test whose simulation has died, or whose fault had no effect.
 
     Adds the seed and last requests to each failure.
     """
     outcome = yield
     report = outcome.get_result()
+    first_faults = {shared.simulation: shared.first_fault for shared in _shared_by(item)}
+    first_faults.update(dict.fromkeys(_used.get(item, []), 0))
+
     if report.when == "call" and report.passed:
-        for simulation in _used.get(item, []):
-            if problem := simulation._unexpected_exit():
-                report.outcome, report.longrepr = "failed", problem
-            elif gap := simulation.faults._first_gap():
-                report.outcome, report.longrepr = "failed", inconclusive(gap)
+        try:
+            for simulation, first_fault in first_faults.items():
+                simulation._require_evidence(first_fault)
+        except (FakeConsulError, InconclusiveError) as error:
+            report.outcome, report.longrepr = "failed", str(error)
     if report.failed:
-        for simulation in _used.get(item, []):
-            report.sections.append(("fake-consul", _describe(simulation, item.nodeid)))
-
-
-def _describe(simulation: FakeConsul, test: str) -> str:
-    lines = [
-        f"Seed {simulation.seed}. Reproduce it with: pytest '{test}' --sim-seed={simulation.seed}"
-    ]
-    try:
-        lines += [f"Fault: {fault!r}" for fault in simulation.faults.active()]
-        requests = [f"  {request}" for request in simulation.journal.requests(limit=10)]
-        lines += ["Last requests:" if requests else "No requests", *requests]
-    except FakeConsulError as error:
-        lines.append(str(error))
-    return "\n".join(lines)
+        for simulation in first_faults:
+            seed = simulation.seed
+            advice = f"Seed {seed}. Reproduce it with: pytest '{item.nodeid}' --sim-seed={seed}"
+            report.sections.append(("fake-consul", f"{advice}\n{simulation._describe()}"))

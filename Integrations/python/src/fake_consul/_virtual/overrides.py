@@ -28,6 +28,7 @@ from multiprocessing.process import BaseProcess
 from types import BuiltinMethodType
 from typing import Any, Callable, Union
 
+from .. import _environment
 from . import (
     audit,
     descriptors,
@@ -293,8 +294,11 @@ def install(inherited: Mapping[str, str]) -> None:
     # Libraries put this into their user agent. Only the first call starts a subprocess.
     platform.platform()
 
+    # The cluster of a fixture is outside the simulation.
+    for simulation in _environment.exported():
+        _environment.withdraw(simulation)
     for name, value in inherited.items():
-        redirects = name.startswith("CONSUL_HTTP_") or name.lower().endswith("_proxy")
+        redirects = name.startswith("CONSUL_") or name.lower().endswith("_proxy")
         if redirects and os.environ.get(name) == value:
             del os.environ[name]
 

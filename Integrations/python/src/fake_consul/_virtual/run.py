@@ -251,7 +251,7 @@ class Run(Control):
         if local.thread is None:
             raise FakeConsulError("`sim` only works in the threads of its run, until the run ends.")
 
-    def committed(self, **query: str | None) -> Json:
+    def committed(self, **query: str | bool) -> Json:
         self.require_inside()
         key = tuple(query.items())
         if key not in self._committed:
