@@ -15,39 +15,16 @@
 package fakeconsul
 
 import (
-	"bufio"
-	"bytes"
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
-	"math/rand/v2"
 	"net/http"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
-
-	"fakeconsul/internal/binary"
 )
 
-const (
-	// The limits are generous, so that tests pass on a busy machine.
-	startTimeout   = 5 * time.Minute
-	requestTimeout = 5 * time.Minute
-	stopTimeout    = time.Minute
-
-	pollInterval = 20 * time.Millisecond
-)
-
-// `fake-consul run` keeps the cluster alive while its command runs. This command prints the variables that clients
-// need, and exits when its standard input closes. The cluster therefore stops even if the test binary is killed.
-const keepAliveScript = "env | grep ^CONSUL_; echo; exec cat > /dev/null"
+const pollInterval = 20 * time.Millisecond
 
 // Config describes a cluster. Its zero value is a single agent.
 type Config struct {
@@ -62,8 +39,12 @@ type Config struct {
 	InstanceTags map[string][]string
 	// ConsulVersion is the Consul release to simulate, such as "1.20".
 	ConsulVersion string
-	// ACL enables ACLs with this default policy, "deny" or "allow".
+	// ACL enables ACLs with this default policy, "deny" or "allow". Your code is anonymous until you give it a token.
 	ACL string
+	// SeedData is a folder with the keys, services and ACLs to start with, such as "testdata/consul".
+	SeedData string
+	// HTTPS makes every agent also serve HTTPS. Give your client HTTPSAddr and CAFile.
+	HTTPS bool
 	// HCL holds settings for all agents, such as `session_ttl_min = "1s"`.
 	HCL string
 	// Args holds other flags of `fake-consul run`, such as "-config-file=server.hcl".
@@ -80,48 +61,59 @@ type Agent struct {
 	Datacenter string
 	Server     bool
 	Addr       string // the host and port of its HTTP API
+	HTTPSAddr  string // the host and port of its HTTPS API, or "" if it has none
 	DNSAddr    string // the host and port of its DNS server, or "" if that is disabled
+}
+
+// Endpoints holds what a client needs to reach a cluster.
+type Endpoints struct {
+	// Addr is the host and port for your code: those of the first client agent, or else of the first server.
+	Addr string
+	// HTTPSAddr is the host and port of the same agent's HTTPS API, or "" if it has none.
+	HTTPSAddr string
+	// CAFile is the path of the PEM file that a client must trust, or "" without [Config.HTTPS].
+	CAFile string
+	// Token is the initial management token, or "" if ACLs are disabled.
+	Token string
+	// Env holds the variables that point a subprocess to the cluster, such as "CONSUL_HTTP_ADDR=127.0.0.1:41234". It
+	// has no ACL token.
+	Env []string
+	// Agents lists the servers and the client agents. With more than 60, use [Cluster.Agent] to find the others.
+	Agents []Agent
 }
 
 // A Cluster is a running simulation of one agent or several. It is safe for concurrent use, with the restriction that
 // [Control] describes.
 type Cluster struct {
 	*Control
+	Endpoints
 
-	// Addr is the host and port for your code: those of the first client agent, or else of the first server.
-	Addr string
-	// Token is the initial management token, or "" if ACLs are disabled.
-	Token string
-	// Env holds the variables that point a subprocess to the cluster, such as "CONSUL_HTTP_ADDR=127.0.0.1:41234".
-	Env []string
-	// Agents lists the servers and the client agents. With more than 60, use [Cluster.Agent] to find the others.
-	Agents []Agent
 	// Seed is the cluster's random seed.
 	Seed uint64
 	// Clock is the cluster's virtual clock.
 	Clock Clock
 
-	controlAddr string
-	client      http.Client
-	log         binary.Output
-	exited      chan struct{}
-	status      error // valid once exited is closed
+	process *process
 }
 
 // Start starts a cluster on free ports, and returns when it has a leader. It calls t.Fatal if that fails.
 //
 // The cluster stops when the test ends. The test then fails if the cluster has exited by itself, or if a fault is known
 // to have touched nothing. Start changes no global state, so it works in parallel tests.
+//
+// With ACLs, Start fails if the environment has an ACL token, such as CONSUL_HTTP_TOKEN, because clients would use it.
 func Start(t testing.TB, config Config) *Cluster {
 	t.Helper()
-	c := newCluster(t)
-	if err := c.start(config); err != nil {
+	p, err := startProcess(config)
+	if err != nil {
 		t.Fatalf("fakeconsul: %v", err)
 	}
+	t.Cleanup(p.stop)
 
-	for _, note := range c.log.Notes() {
+	for _, note := range p.log.Notes() {
 		t.Log(note)
 	}
+	c := newCluster(t, p)
 	t.Cleanup(func() {
 		t.Helper()
 		c.finish(config)
@@ -132,162 +124,23 @@ func Start(t testing.TB, config Config) *Cluster {
 // Attach returns the cluster of a running agent that other code has started, such as Consul's package sdk/testutil.
 // That agent needs the flag -sim-ready-file with this path. Attach calls t.Fatal if it can't read the file.
 //
-// The fields Token, Env and Seed are not set. Nothing happens when the test ends, so use [Control.Gaps] to check that
+// The fields CAFile, Token, Env and Seed are not set. Nothing happens when the test ends, so use [Control.Gaps] to check that
 // the faults have touched a request.
 func Attach(t testing.TB, readyFile string) *Cluster {
 	t.Helper()
-	c := newCluster(t)
-	t.Cleanup(c.client.CloseIdleConnections)
-	if err := c.readReadyFile(readyFile); err != nil {
+	p := newProcess()
+	t.Cleanup(p.client.CloseIdleConnections)
+	if err := p.readReadyFile(readyFile); err != nil {
 		t.Fatalf("fakeconsul: %v. Start fake-consul with -sim-ready-file=%s first.", err, readyFile)
 	}
-	firstClient := slices.IndexFunc(c.Agents, func(a Agent) bool { return !a.Server })
-	c.Addr = c.Agents[max(firstClient, 0)].Addr
-	return c
+	firstClient := slices.IndexFunc(p.Agents, func(a Agent) bool { return !a.Server })
+	p.useAgent(max(firstClient, 0))
+	return newCluster(t, p)
 }
 
-func newCluster(t testing.TB) *Cluster {
-	c := &Cluster{client: http.Client{Transport: &http.Transport{}, Timeout: requestTimeout}, exited: make(chan struct{})}
-	c.Control = &Control{t: t, send: c.send}
-	c.Clock = Clock{c.Control}
-	return c
-}
-
-func (c *Cluster) start(config Config) error {
-	if os.Getenv("FAKE_CONSUL_ENCLOSING") != "" {
-		return errors.New("the tests run inside `fake-consul run` or a scenario, whose faults would not reach this " +
-			"cluster. Run go test directly, or connect to CONSUL_HTTP_ADDR without Start. To start a second cluster " +
-			"anyway, unset FAKE_CONSUL_ENCLOSING.")
-	}
-	path, err := binary.Find()
-	if err != nil {
-		return err
-	}
-	if c.Seed, err = pickSeed(config.Seed); err != nil {
-		return err
-	}
-
-	readyFile := filepath.Join(c.t.TempDir(), "ready.json")
-	flags := binary.Cluster{
-		DefaultServers: 1,
-		Servers:        config.Servers,
-		Clients:        config.Clients,
-		Instances:      config.Instances,
-		InstanceTags:   config.InstanceTags,
-		ConsulVersion:  config.ConsulVersion,
-		ACL:            config.ACL,
-		HCL:            config.HCL,
-		Args:           config.Args,
-	}.Flags("-sim-")
-	stdout, err := c.launch(path, slices.Concat(
-		[]string{"run", fmt.Sprintf("-sim-seed=%d", c.Seed), "-sim-ready-file=" + readyFile},
-		flags,
-		[]string{"--", "/bin/sh", "-c", keepAliveScript},
-	))
-	if err != nil {
-		return err
-	}
-
-	for lines := bufio.NewScanner(stdout); lines.Scan() && lines.Text() != ""; {
-		c.Env = append(c.Env, lines.Text())
-	}
-	if len(c.Env) == 0 {
-		<-c.exited
-		return fmt.Errorf("the cluster did not start (%v): %s", c.status, c.log.Reason())
-	}
-	c.Addr, c.Token = c.getenv("CONSUL_HTTP_ADDR"), c.getenv("CONSUL_HTTP_TOKEN")
-	return c.readReadyFile(readyFile)
-}
-
-func pickSeed(configured uint64) (uint64, error) {
-	if text := os.Getenv("FAKE_CONSUL_SEED"); text != "" {
-		seed, err := strconv.ParseUint(text, 10, 64)
-		if err != nil {
-			return 0, fmt.Errorf("FAKE_CONSUL_SEED: %w", err)
-		}
-		return seed, nil
-	}
-	if configured != 0 {
-		return configured, nil
-	}
-	return uint64(rand.Uint32()), nil
-}
-
-// launch starts the process, and stops it at the end of the test. Reading its output fails after startTimeout.
-func (c *Cluster) launch(path string, args []string) (io.Reader, error) {
-	stdout, writer, err := os.Pipe()
-	if err != nil {
-		return nil, err
-	}
-	defer writer.Close()
-	c.t.Cleanup(func() { stdout.Close() })
-
-	ctx, stop := context.WithCancel(context.Background())
-	c.t.Cleanup(stop)
-	cmd := exec.CommandContext(ctx, path, args...)
-	cmd.Env = slices.DeleteFunc(os.Environ(), func(entry string) bool { return strings.HasPrefix(entry, "CONSUL_") })
-	cmd.Stdout, cmd.Stderr = writer, &c.log
-	cmd.WaitDelay = stopTimeout
-	stdin, err := cmd.StdinPipe()
-	if err != nil {
-		return nil, err
-	}
-	cmd.Cancel = stdin.Close
-	if err := cmd.Start(); err != nil {
-		return nil, err
-	}
-
-	go func() {
-		c.status = cmd.Wait()
-		close(c.exited)
-	}()
-	c.t.Cleanup(func() {
-		c.client.CloseIdleConnections()
-		stop()
-		<-c.exited
-	})
-	return stdout, stdout.SetReadDeadline(time.Now().Add(startTimeout))
-}
-
-// listener is an agent in the ready file, and in the control API's list of listeners.
-type listener struct {
-	Name, Datacenter string
-	Server           bool
-	HTTP, DNS        []string
-}
-
-func (l listener) agent() Agent {
-	agent := Agent{Name: l.Name, Datacenter: l.Datacenter, Server: l.Server}
-	if len(l.HTTP) > 0 {
-		agent.Addr = l.HTTP[0]
-	}
-	if len(l.DNS) > 0 {
-		agent.DNSAddr = l.DNS[0]
-	}
-	return agent
-}
-
-func (c *Cluster) readReadyFile(path string) error {
-	text, err := os.ReadFile(path)
-	if err != nil {
-		return err
-	}
-	var ready struct {
-		Agents      []listener
-		ControlAddr string `json:"sim_addr"`
-	}
-	if err := json.Unmarshal(text, &ready); err != nil {
-		return err
-	}
-	if len(ready.Agents) == 0 || ready.ControlAddr == "" {
-		return fmt.Errorf("%s lacks the agents or the control address", path)
-	}
-
-	c.controlAddr = ready.ControlAddr
-	for _, l := range ready.Agents {
-		c.Agents = append(c.Agents, l.agent())
-	}
-	return nil
+func newCluster(t testing.TB, p *process) *Cluster {
+	control := &Control{t: t, send: p.sendToControl}
+	return &Cluster{Control: control, Endpoints: p.Endpoints, Seed: p.seed, Clock: Clock{control}, process: p}
 }
 
 // finish checks the evidence of a test that has passed, and describes one that has failed.
@@ -315,40 +168,6 @@ func (c *Cluster) finish(config Config) {
 	c.t.Log(strings.Join(lines, "\n  "))
 }
 
-func (c *Cluster) getenv(name string) string {
-	for _, entry := range c.Env {
-		if value, ok := strings.CutPrefix(entry, name+"="); ok {
-			return value
-		}
-	}
-	return ""
-}
-
-func (c *Cluster) send(ctx context.Context, method, target string, body []byte) (int, []byte, error) {
-	// Another cluster may have the ports of one that has exited.
-	select {
-	case <-c.exited:
-		return 0, nil, fmt.Errorf("the cluster has exited (%v): %s", c.status, c.log.Reason())
-	default:
-	}
-
-	request, err := http.NewRequestWithContext(ctx, method, "http://"+c.controlAddr+target, bytes.NewReader(body))
-	if err != nil {
-		return 0, nil, err
-	}
-	if token := c.getenv("CONSUL_SIM_TOKEN"); token != "" {
-		request.Header.Set("X-Sim-Token", token)
-	}
-	response, err := c.client.Do(request)
-	if err != nil {
-		return 0, nil, fmt.Errorf("the cluster is not responding: %w", err)
-	}
-	defer response.Body.Close()
-
-	text, err := io.ReadAll(response.Body)
-	return response.StatusCode, text, err
-}
-
 // Agent returns the agent with this name, such as "s2".
 func (c *Cluster) Agent(name string) Agent {
 	c.t.Helper()
@@ -362,12 +181,22 @@ func (c *Cluster) Agent(name string) Agent {
 	return opened[0].agent()
 }
 
+// Eventually waits until the condition is true. It calls t.Fatal if that takes longer than a limit in real time.
+func (c *Cluster) Eventually(name string, within time.Duration, isTrue func() bool) {
+	c.t.Helper()
+	for end := time.Now().Add(within); !isTrue(); time.Sleep(pollInterval) {
+		if time.Now().After(end) {
+			c.t.Fatalf("fakeconsul: %q was still false after %v", name, within)
+		}
+	}
+}
+
 // WaitForLeader waits until the first datacenter has a leader that has replayed its log, and returns its name. It
 // calls t.Fatal if ctx ends first. There is no election while the clock is paused.
 func (c *Cluster) WaitForLeader(ctx context.Context) string {
 	c.t.Helper()
 	for {
-		if leader := c.leader(); leader.Raft.Commit > 0 && leader.Raft.Applied >= leader.Raft.Commit {
+		if leader := c.leader(); leader.isReady() {
 			return leader.Name
 		}
 

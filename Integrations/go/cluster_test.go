@@ -69,19 +69,29 @@ func (r *recorder) Fatalf(format string, args ...any) {
 	runtime.Goexit()
 }
 
+// record runs a test and its cleanup functions.
+func record(t *testing.T, test func(testing.TB)) *recorder {
+	r := &recorder{TB: t}
+	run := func(step func()) {
+		done := make(chan struct{})
+		go func() {
+			defer close(done)
+			step()
+		}()
+		<-done
+	}
+
+	run(func() { test(r) })
+	for _, cleanup := range slices.Backward(r.cleanups) {
+		run(cleanup)
+	}
+	return r
+}
+
 // expectFailure checks that a test fails with all parts in its output.
 func expectFailure(t *testing.T, test func(testing.TB), parts ...string) {
 	t.Helper()
-	r, done := &recorder{TB: t}, make(chan struct{})
-	go func() {
-		defer close(done)
-		test(r)
-	}()
-	<-done
-	for _, cleanup := range slices.Backward(r.cleanups) {
-		cleanup()
-	}
-
+	r := record(t, test)
 	for _, part := range parts {
 		if !r.failed || !strings.Contains(r.output.String(), part) {
 			t.Fatalf("want a failure with %q, got failed=%v:\n%s", part, r.failed, &r.output)

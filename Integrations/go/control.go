@@ -25,11 +25,12 @@ type Control struct {
 	send control.SendFunc
 
 	mu       sync.Mutex
-	injected []string // the IDs of the faults that must touch a request
+	injected []string // the IDs of the faults
 }
 
 func init() {
 	control.New = func(t testing.TB, send control.SendFunc) any { return &Control{t: t, send: send} }
+	control.NewCommitted = func(read control.ReadFunc) any { return CommittedData{read} }
 }
 
 // A StatusError is an error response from the control API.
@@ -94,23 +95,33 @@ func (c *Control) Leader() string {
 }
 
 type agentState struct {
-	Name, Datacenter, Process string
-	Leader                    bool
-	Raft                      struct {
+	Name, Datacenter, Role, Process string
+	Leader, Voter                   bool
+	Raft                            struct {
 		Term    uint64
 		Commit  uint64 `json:"commit_index"`
 		Applied uint64 `json:"applied_index"`
 	}
 }
 
-func (c *Control) leader() (leader agentState) {
+// isReady reports whether the agent is a server that has replayed its log.
+func (a agentState) isReady() bool { return a.Raft.Commit > 0 && a.Raft.Applied >= a.Raft.Commit }
+
+// agentStates takes the query of /sim/v1/cluster. Without one, it leaves out some client agents of a large cluster.
+func (c *Control) agentStates(query string) []agentState {
 	c.t.Helper()
 	var cluster struct{ Agents []agentState }
-	c.must(http.MethodGet, "/cluster", nil, &cluster)
+	c.must(http.MethodGet, "/cluster"+query, nil, &cluster)
+	return cluster.Agents
+}
+
+func (c *Control) leader() (leader agentState) {
+	c.t.Helper()
+	agents := c.agentStates("")
 
 	// A deposed leader considers itself the leader until it learns of the new term.
-	for _, agent := range cluster.Agents {
-		leads := agent.Leader && agent.Process == "running" && agent.Datacenter == cluster.Agents[0].Datacenter
+	for _, agent := range agents {
+		leads := agent.Leader && agent.Process == "running" && agent.Datacenter == agents[0].Datacenter
 		if leads && agent.Raft.Term >= leader.Raft.Term {
 			leader = agent
 		}
@@ -136,19 +147,13 @@ type evidence struct {
 // Inject injects a fault. It lasts until it is undone, or for the lifetime from [Fault.For].
 func (c *Control) Inject(fault Fault) *Injection {
 	c.t.Helper()
-	var response struct {
-		Injection
-		evidence
-	}
-	c.must(http.MethodPost, "/faults", fault, &response)
+	injection := &Injection{control: c}
+	c.must(http.MethodPost, "/faults", fault, injection)
 
-	if response.Verdict != "" || response.Warning != "" {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		c.injected = append(c.injected, response.ID)
-	}
-	response.control = c
-	return &response.Injection
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.injected = append(c.injected, injection.ID)
+	return injection
 }
 
 // Undo ends the fault. It does nothing if the fault has already ended.
@@ -177,8 +182,8 @@ func (c *Control) Heal() {
 	c.must(http.MethodDelete, "/faults", nil, nil)
 }
 
-// Gaps describes each injected fault that is known to have touched nothing, such as a wire rule with a misspelled path.
-// A test that ends with a gap is inconclusive.
+// Gaps describes each injected fault that is known to have touched nothing, such as a wire rule with a misspelled path,
+// or any fault of a cluster that no client has used. A test that ends with a gap is inconclusive.
 func (c *Control) Gaps() ([]string, error) {
 	c.t.Helper()
 	// This also fails if the cluster has exited.
@@ -193,7 +198,7 @@ func (c *Control) Gaps() ([]string, error) {
 	var gaps []string
 	for _, id := range ids {
 		var state evidence
-		// A reset of the cluster discards its faults.
+		// The cluster forgets an ended fault that needs no evidence, and all faults at a reset.
 		if err := c.Do(context.Background(), http.MethodGet, "/faults/"+id, nil, &state); err != nil && !isNotFound(err) {
 			return nil, fmt.Errorf("reading the fault %s: %w", id, err)
 		}

@@ -42,6 +42,43 @@ func ExampleControl_Requests() {
 	}
 }
 
+// discover stands for the code under test.
+func discover(addr, service string) {
+	for range 3 {
+		if response, err := http.Get("http://" + addr + "/v1/health/service/" + service); err == nil {
+			response.Body.Close()
+			if response.StatusCode == http.StatusOK {
+				return
+			}
+		}
+	}
+	t.Error("all attempts have failed")
+}
+
+func ExampleControl_Verify() {
+	cluster := fakeconsul.Start(t, fakeconsul.Config{})
+	cluster.Register(fakeconsul.Service{Name: "web", Port: 8000})
+	cluster.Register(fakeconsul.Service{Name: "web", Port: 8001, Status: "critical"})
+	cluster.Inject(fakeconsul.Respond("/v1/health/*", 500, "boom").Times(1))
+
+	discover(cluster.Addr, "web") // your code, which must retry
+	cluster.Verify(fakeconsul.Match{Path: "/v1/health/service/web"}, fakeconsul.Exactly(2))
+}
+
+func ExampleStartShared() {
+	shared, err := fakeconsul.StartShared(fakeconsul.Config{Servers: 3})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer shared.Stop()
+
+	t.Run("retries", func(t *testing.T) {
+		cluster := shared.Use(t)
+		cluster.Inject(fakeconsul.Reset("/v1/health/*").Times(1))
+		discover(shared.Addr, "web")
+	})
+}
+
 func ExampleFault_With() {
 	fault := fakeconsul.Partition("c1").With("only", "rpc").For(30 * time.Second)
 
@@ -55,4 +92,6 @@ func TestExamples(test *testing.T) {
 	t = test
 	ExampleStart()
 	ExampleControl_Requests()
+	ExampleControl_Verify()
+	ExampleStartShared()
 }

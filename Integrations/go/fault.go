@@ -4,6 +4,7 @@ package fakeconsul
 
 import (
 	"encoding/json"
+	"fmt"
 	"maps"
 	"reflect"
 	"time"
@@ -57,6 +58,15 @@ func (f Fault) For(lifetime time.Duration) Fault {
 	return f.With("for", lifetime)
 }
 
+// Times returns a copy of a wire rule, such as [Respond], [Delay] or [Reset], that applies to at most this many requests.
+func (f Fault) Times(count int) Fault {
+	rule, ok := f["rule"].(map[string]any)
+	if !ok {
+		panic(fmt.Sprintf("fakeconsul: Times needs a wire rule, such as Respond, not %v. Use For to limit its time.", f))
+	}
+	return f.With("rule", map[string]any(Fault(rule).With("count", count)))
+}
+
 // Crash kills processes, as kill -9 does. They start again when the fault is undone.
 func Crash(selector string) Fault {
 	return Fault{"kind": "crash", "selector": selector}
@@ -97,7 +107,7 @@ func Lag(selector string, by time.Duration) Fault {
 	return Fault{"kind": "lag", "selector": selector}.With("time", by)
 }
 
-// Fail reproduces a known failure, such as "no-leader". `fake-consul sim failures` lists the names.
+// Fail reproduces a known failure, such as "no-leader". `fake-consul sim fail` lists the names.
 func Fail(name string) Fault {
 	return Fault{"kind": "fail", "name": name}
 }

@@ -193,7 +193,7 @@ func TestCheckReachesListener(t *testing.T) {
 			return http.ListenAndServe(":8080", http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 		})
 		isPassing := func() bool {
-			return slices.ContainsFunc(t.Committed().Instances("web"), func(i Instance) bool { return i.Passing })
+			return slices.ContainsFunc(t.Committed().Instances("web"), func(i fakeconsul.Instance) bool { return i.Passing })
 		}
 
 		for _, fault := range []fakeconsul.Fault{fakeconsul.Pause("web"), fakeconsul.Crash("web")} {
@@ -235,8 +235,8 @@ func TestInterfaces(t *testing.T) {
 						http.Serve(l, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, agent.Name) }))
 					})
 				}
-				passing := func() []Instance {
-					return slices.DeleteFunc(t.Committed().Instances("web"), func(i Instance) bool { return !i.Passing })
+				passing := func() []fakeconsul.Instance {
+					return slices.DeleteFunc(t.Committed().Instances("web"), func(i fakeconsul.Instance) bool { return !i.Passing })
 				}
 
 				t.Eventually("both are healthy", 10*time.Second, func() bool { return len(passing()) == 2 })

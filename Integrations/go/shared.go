@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: MIT
+
+package fakeconsul
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"os"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+const (
+	recoveryStep    = 2 * time.Second
+	maxRecoveryTime = 10 * time.Minute
+)
+
+// A Shared is a cluster that outlives a test, for an application that starts once for many tests.
+type Shared struct {
+	Endpoints
+
+	process *process
+	config  Config
+	isInUse atomic.Bool
+}
+
+// StartShared is like [Start], but needs no test, so TestMain can call it. Each test then calls [Shared.Use].
+func StartShared(config Config) (*Shared, error) {
+	p, err := startProcess(config)
+	if err != nil {
+		return nil, fmt.Errorf("fakeconsul: %w", err)
+	}
+	for _, note := range p.log.Notes() {
+		fmt.Fprintln(os.Stderr, note)
+	}
+	return &Shared{Endpoints: p.Endpoints, process: p, config: config}, nil
+}
+
+// Stop stops the cluster, and deletes its files.
+func (s *Shared) Stop() { s.process.stop() }
+
+// Use returns the cluster for one test, with an empty journal and the data that earlier tests have left. It calls
+// t.Fatal if another test is using the cluster.
+//
+// The end of the test is checked as with [Start]. Then all faults are undone, the clock is advanced until the cluster
+// has recovered, and it runs in real time again.
+func (s *Shared) Use(t testing.TB) *Cluster {
+	t.Helper()
+	if !s.isInUse.CompareAndSwap(false, true) {
+		t.Fatalf("fakeconsul: another test is using the shared cluster, and its faults would affect this one. " +
+			"Call Use once in each test, and not in its parent. A parallel test needs its own cluster from Start.")
+	}
+	t.Cleanup(func() { s.isInUse.Store(false) })
+
+	c := newCluster(t, s.process)
+	c.ClearJournal()
+	t.Cleanup(func() {
+		t.Helper()
+		c.finish(s.config)
+		c.restore()
+	})
+	return c
+}
+
+// restore undoes all faults, and advances the clock until the cluster works and can survive the next crash.
+func (c *Cluster) restore() {
+	c.t.Helper()
+	c.Heal()
+	c.Clock.Resume()
+	for range maxRecoveryTime / recoveryStep {
+		if c.hasRecovered() {
+			return
+		}
+		c.must(http.MethodPost, "/clock/advance", map[string]any{"by": recoveryStep.String(), "heartbeats": "keep"}, nil)
+	}
+	c.t.Errorf("fakeconsul: the shared cluster has not recovered from this test's faults. Use Start for this test.")
+}
+
+func (c *Cluster) hasRecovered() bool {
+	c.t.Helper()
+	// A server that was down returns without its vote.
+	lacksVote := func(agent agentState) bool { return agent.Role == "server" && !agent.Voter }
+	if !c.leader().isReady() || slices.ContainsFunc(c.agentStates(""), lacksVote) {
+		return false
+	}
+
+	// An agent holds the request while it knows no leader.
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	status, _, _ := c.process.sendToAgent(ctx, c.process.agent, c.Token, http.MethodGet, "/v1/catalog/nodes?consistent", nil)
+	return status == http.StatusOK
+}
