@@ -27,8 +27,11 @@ public final class FakeConsul implements BeforeEachCallback, AfterEachCallback {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final String READY = "ready: ";
     // The cluster lives as long as this script. Its standard input closes with the JVM, even after a kill.
-    private static final String SCRIPT =
-        "echo \"" + READY + "$CONSUL_HTTP_ADDR $CONSUL_SIM_ADDR $CONSUL_HTTP_TOKEN $CONSUL_SIM_TOKEN\" && exec cat";
+    private static final String SCRIPT = "echo \"" + READY
+        + "$CONSUL_HTTP_ADDR $CONSUL_SIM_ADDR $CONSUL_SIM_MANAGEMENT_TOKEN $CONSUL_SIM_TOKEN\" && exec cat";
+    // Consul's clients take their token from these variables.
+    private static final List<String> TOKEN_VARIABLES =
+        List.of("CONSUL_HTTP_TOKEN", "CONSUL_HTTP_TOKEN_FILE", "CONSUL_TOKEN");
     private static FakeConsul shared;
 
     /** The host and port of the agent for your client, such as {@code 127.0.0.1:39791}. */
@@ -79,6 +82,13 @@ public final class FakeConsul implements BeforeEachCallback, AfterEachCallback {
         controlURL = "http://" + values[1] + "/sim/v1";
         token = values[2];
         controlToken = values[3];
+        for (String name : TOKEN_VARIABLES) {
+            if (!token.isEmpty() && !System.getenv().getOrDefault(name, "").isEmpty()) {
+                process.destroy();
+                throw new IllegalStateException(
+                    name + " is set, so your code would have a token that the test didn't give it. Unset the variable.");
+            }
+        }
         datacenter = findAgent("\"datacenter\": \"([^\"]+)\"[^{}]*\"http\": \"" + Pattern.quote(address) + "\"")
             .orElseThrow(() -> new IllegalStateException("No agent has the address " + address));
     }

@@ -12,8 +12,10 @@ const { setTimeout: delay } = require("node:timers/promises");
 const TIMEOUT = 60_000;
 // The cluster lives as long as this script, which ends when its standard input closes: at `stop`,
 // or with this process, even after a kill.
-const SCRIPT = `printf '%s\\t%s\\t%s\\t%s\\n' "$CONSUL_HTTP_ADDR" "$CONSUL_HTTP_TOKEN" \
+const SCRIPT = `printf '%s\\t%s\\t%s\\t%s\\n' "$CONSUL_HTTP_ADDR" "$CONSUL_SIM_MANAGEMENT_TOKEN" \
   "$CONSUL_SIM_ADDR" "$CONSUL_SIM_TOKEN" && exec cat`;
+// Consul's clients take their token from these variables.
+const TOKEN_VARIABLES = ["CONSUL_HTTP_TOKEN", "CONSUL_HTTP_TOKEN_FILE", "CONSUL_TOKEN"];
 
 /**
  * Starts a cluster on free ports, and resolves when it has a leader.
@@ -55,7 +57,17 @@ async function startConsul(...options) {
 
   // A cluster that is never stopped must not keep this process alive.
   [child, ...child.stdio].forEach((handle) => handle.unref());
-  return new FakeConsul(child, ...line.split("\t"));
+  const consul = new FakeConsul(child, ...line.split("\t"));
+
+  const variable = TOKEN_VARIABLES.find((name) => env[name]);
+  if (consul.token && variable) {
+    await consul.stop();
+    throw new Error(
+      `${variable} is set, so your code would have a token that the test didn't give it. ` +
+        "Unset the variable. A test can set it after the cluster has started.",
+    );
+  }
+  return consul;
 }
 
 class FakeConsul {

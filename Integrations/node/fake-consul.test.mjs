@@ -5,6 +5,7 @@ import { once } from "node:events";
 import { get } from "node:http";
 import { after, afterEach, test } from "node:test";
 import { setTimeout } from "node:timers/promises";
+import { fileURLToPath } from "node:url";
 import { startConsul } from "./fake-consul.cjs";
 
 const consul = await startConsul();
@@ -96,6 +97,26 @@ test("put needs neither the client's agent nor the first leader", async () => {
   assert.equal(await read(consul.address, "outage"), "written");
 });
 
+test("a wire rule changes one response", async () => {
+  await consul.put("color", "blue");
+  const action = { respond: { status: 500, body: "boom" } };
+  await consul.inject({ kind: "wire", rule: { action, count: 1 } });
+  assert.equal(await read(consul.address, "color"), "boom");
+  assert.equal(await read(consul.address, "color"), "blue");
+});
+
+test("a wire rule delays and resets requests for a while", async () => {
+  await consul.put("color", "blue");
+  const actions = [{ delay: { fixed: "100ms" } }, "reset"];
+  await consul.inject({ kind: "wire", rule: { actions }, for: "2m" });
+  const start = performance.now();
+  await assert.rejects(read(consul.address, "color"), { code: "ECONNRESET" });
+  assert.ok(performance.now() - start > 50);
+
+  await consul.sim("POST", "/clock/advance", { by: "2m" });
+  assert.equal(await read(consul.address, "color"), "blue");
+});
+
 test("put keeps special characters", async () => {
   await consul.put("odd/a b+c?d#e%f,ä", '"€"\n');
   assert.equal(await read(consul.address, "odd/a%20b%2Bc%3Fd%23e%25f,%C3%A4"), '"€"\n');
@@ -112,9 +133,25 @@ test("a cluster with tokens and two datacenters works until it is stopped", asyn
   await other.put("color", "blue");
   await other.heal();
   assert.equal(await read(`${other.host}:${other.port}`, "color", other.token), "blue");
+  assert.match(await read(other.address, "color"), /Permission denied/);
 
   await other.stop();
   await assert.rejects(other.heal(), /fake-consul has exited/);
+});
+
+test("a cluster starts with seed data", async (t) => {
+  const folder = fileURLToPath(new URL("../../Examples/seed-data", import.meta.url));
+  const other = await startConsul("-sim-seed-data", folder);
+  t.after(() => other.stop());
+  assert.match(await read(other.address, "config/router/models.yml", other.token), /small/);
+});
+
+test("a cluster with ACLs doesn't start if clients would inherit a token", async () => {
+  for (const name of ["CONSUL_HTTP_TOKEN", "CONSUL_HTTP_TOKEN_FILE"]) {
+    await withVariable(name, "a developer's", () =>
+      assert.rejects(startConsul("-sim-acl=deny"), new RegExp(`${name} is set`)),
+    );
+  }
 });
 
 test("a failed start says why", async () => {

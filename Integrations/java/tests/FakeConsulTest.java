@@ -59,6 +59,23 @@ class FakeConsulTest {
     }
 
     @Test
+    void inject_addsAWireRule() {
+        consul.put("wire", "blue");
+        consul.inject("""
+            {"kind": "wire", "rule": {"action": {"respond": {"status": 500, "body": "boom"}}, "count": 1}}""");
+        assertEquals("boom", client.get("kv/wire?raw"));
+        assertEquals("blue", client.get("kv/wire?raw"));
+
+        consul.inject("""
+            {"kind": "wire", "rule": {"actions": [{"delay": {"fixed": "100ms"}}, "reset"]}, "for": "2m"}""");
+        long start = System.nanoTime();
+        assertThrows(CompletionException.class, () -> client.get("kv/wire?raw"));
+        assertTrue(System.nanoTime() - start > 50_000_000);
+        consul.sim("POST", "/clock/advance", "{\"by\":\"2m\"}");
+        assertEquals("blue", client.get("kv/wire?raw"));
+    }
+
+    @Test
     void put_keepsSpecialCharacters() {
         consul.put("odd/a b+c?d#e%f,\u00e4", "\"\u20ac\"\n");
         assertEquals("\"\u20ac\"\n", client.get("kv/odd/a%20b%2Bc%3Fd%23e%25f,%C3%A4?raw"));

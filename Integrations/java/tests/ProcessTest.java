@@ -4,9 +4,11 @@ package tests;
 import static org.junit.jupiter.api.Assertions.*;
 
 import fakeconsul.FakeConsul;
+import java.nio.file.*;
 import java.util.*;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 /** Tests the start and the end of the cluster, which need a JVM of their own. */
 class ProcessTest {
@@ -14,7 +16,8 @@ class ProcessTest {
     public static void main(String[] options) throws Exception {
         var consul = FakeConsul.shared(options).put("color", "blue");
         consul.beforeEach(null);
-        System.out.println(new Client(consul.address).get("kv/color?raw&token=" + consul.token));
+        String query = System.getenv().getOrDefault("TEST_QUERY", "color?raw&token=" + consul.token);
+        System.out.println(new Client(consul.address).get("kv/" + query));
         System.in.read();
         consul.afterEach(null);
     }
@@ -61,6 +64,27 @@ class ProcessTest {
         waitForCluster(jvm);
         jvm.getOutputStream().close();
         assertEquals(0, jvm.waitFor());
+    }
+
+    @Test
+    void clusterStartsWithSeedData(@TempDir Path folder) throws Exception {
+        Files.writeString(Files.createDirectory(folder.resolve("kv")).resolve("seeded"), "blue");
+        var jvm = startJVM(Map.of("TEST_QUERY", "seeded?raw"), "-sim-seed-data", folder.toString());
+        jvm.getOutputStream().close();
+        assertEquals("blue", jvm.inputReader().readLine());
+    }
+
+    @Test
+    void clientWithoutATokenIsDenied() throws Exception {
+        var jvm = startJVM(Map.of("TEST_QUERY", "color?raw"), "-sim-acl", "deny");
+        jvm.getOutputStream().close();
+        assertTrue(jvm.inputReader().readLine().contains("Permission denied"));
+    }
+
+    @Test
+    void startFails_whenClientsWouldInheritAToken() throws Exception {
+        var jvm = startJVM(Map.of("CONSUL_HTTP_TOKEN", "a developer's"), "-sim-acl", "deny");
+        assertFails("CONSUL_HTTP_TOKEN is set", jvm);
     }
 
     @Test
