@@ -282,16 +282,15 @@ func (p *process) useAgent(index int) {
 }
 
 func (p *process) sendToControl(ctx context.Context, method, target string, body []byte) (int, []byte, error) {
-	return p.send(ctx, method, target, http.Header{}, body)
+	return p.send(ctx, method, target, "", body)
 }
 
 // sendToAgent sends a request of the test's setup, which wire rules and the journal ignore.
 func (p *process) sendToAgent(ctx context.Context, agent, token, method, path string, body []byte) (int, []byte, error) {
-	header := http.Header{"User-Agent": {"fake-consul-helper"}, "X-Consul-Token": {token}}
-	return p.send(ctx, method, "/sim/v1/agents/"+agent+path, header, body)
+	return p.send(ctx, method, "/sim/v1/agents/"+agent+path, token, body)
 }
 
-func (p *process) send(ctx context.Context, method, target string, header http.Header, body []byte) (int, []byte, error) {
+func (p *process) send(ctx context.Context, method, target, token string, body []byte) (int, []byte, error) {
 	// Another cluster may have the ports of one that has exited.
 	select {
 	case <-p.exited:
@@ -303,7 +302,11 @@ func (p *process) send(ctx context.Context, method, target string, header http.H
 	if err != nil {
 		return 0, nil, err
 	}
-	request.Header = header
+	// A connection keeps the user agent of its first request, so all requests need the one of test helpers.
+	request.Header.Set("User-Agent", "fake-consul-helper")
+	if token != "" {
+		request.Header.Set("X-Consul-Token", token)
+	}
 	if p.controlToken != "" {
 		request.Header.Set("X-Sim-Token", p.controlToken)
 	}

@@ -155,7 +155,7 @@ def test_a_fault_needs_a_client_only_by_the_end_of_the_test(pytester):
     """)
     result = pytester.runpytest_subprocess()
     result.assert_outcomes(passed=3, failed=2, warnings=0)
-    reason = "INCONCLUSIVE: * pause s1*none has sent any request*"
+    reason = "INCONCLUSIVE: *pause s1*none has sent any request*"
     result.stdout.fnmatch_lines(["*test_without_a_client*", reason, "*test_after_tests*", reason])
 
 
