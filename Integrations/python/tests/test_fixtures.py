@@ -272,3 +272,15 @@ def test_each_test_is_pointed_to_the_cluster_that_it_uses(pytester):
             assert os.environ["CONSUL_HTTP_ADDR"] == plain.address
     """)
     pytester.runpytest_subprocess().assert_outcomes(passed=6)
+
+
+def test_a_simulation_test_does_not_get_the_token_of_the_shell(pytester, monkeypatch):
+    monkeypatch.setenv("CONSUL_TOKEN", "a developer's")
+    pytester.makepyfile("""
+        import os, pytest
+
+        @pytest.mark.consul_simulation(allow_inconclusive=True)
+        def test_hidden(sim):
+            assert "CONSUL_TOKEN" not in os.environ
+    """)
+    pytester.runpytest_subprocess().assert_outcomes(passed=1)

@@ -120,3 +120,11 @@ async def test_conditions_run_as_an_async_test_even_while_a_task_blocks_with_the
 
     sim.spawn(block())
     await sim.eventually("later", locked_condition, within=5)
+
+
+@pytest.mark.consul_simulation(allow_inconclusive=True)
+async def test_eventually_waits_for_a_missing_key(sim):
+    state = {}
+    asyncio.get_running_loop().call_later(5, state.update, {"color": "blue"})
+    await sim.eventually("the color", lambda: state["color"] == "blue", within=10)
+    assert state == {"color": "blue"}
