@@ -161,7 +161,7 @@ struct SelectorResolver {
     var applications = ApplicationTarget.unsupported
     /// Returns the number of the process or the agent that holds the lock on a key in a datacenter.
     var holder: (_ key: String, _ datacenter: String) -> Int? = { _, _ in nil }
-    /// The servers of each datacenter, in shuffled order.
+    /// The servers of each datacenter: the followers in shuffled order, and then the leader.
     private var shuffledServers: [String: [Int]] = [:]
     private var randomPicks: [AgentSelector: Int] = [:]
     private var random: SeededRandom
@@ -368,6 +368,8 @@ struct SelectorResolver {
 
         var order = servers
         random.shuffle(&order)
+        // The leader belongs to the majority, because clients see at once whether a fault has hit it.
+        order = order.filter { !directory.members[$0].isLeader } + order.filter { directory.members[$0].isLeader }
         shuffledServers[datacenter] = order
         return order
     }

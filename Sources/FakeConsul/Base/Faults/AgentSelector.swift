@@ -26,9 +26,9 @@ public struct AgentSelector: Hashable, Sendable {
         case client
         /// All agents.
         case all
-        /// A random minority of the servers, as large as possible. The other servers can still elect a leader.
+        /// As many random followers as the cluster can lose without losing its quorum.
         case minority
-        /// The servers that are not in `minority`. Within one fault, the two never overlap.
+        /// The leader, and the followers that are not in `minority`. Within one fault, the two never overlap.
         case majority
         /// The agent with this name (`s1`, `c1`, `s1.dc2`), or the service instance (`web-2`), or all instances of a
         /// service (`web`). Likewise, a process (`worker-1`), or all replicas of a program (`worker`).
@@ -70,9 +70,9 @@ public struct AgentSelector: Hashable, Sendable {
     public static let client = AgentSelector(.client)
     /// All agents.
     public static let all = AgentSelector(.all)
-    /// The largest random set of servers that the cluster can lose and keep its quorum: one of three, two of five.
+    /// As many random followers as the cluster can lose and keep its quorum: one of three servers, or two of five.
     public static let minority = AgentSelector(.minority)
-    /// The servers that are not in ``minority``. Within one fault, the two never overlap.
+    /// The leader, and the followers that are not in ``minority``. Within one fault, the two never overlap.
     public static let majority = AgentSelector(.majority)
 
     /// Selects an agent (`s1`, `s1.dc2`), a service instance (`web-2`), or all instances of a service (`web`).

@@ -56,6 +56,7 @@ struct AgentDirectoryTests {
         expectEqual(minority.count, 2)
         expectEqual(majority.count, 3)
         expectEqual((minority + majority).sorted(), [0, 1, 2, 3, 4])
+        try expect(Set(majority).isSuperset(of: resolver.agents(.leader.in("dc1"))))
     }
 
     @Test func draws_followTheSeed() throws {
