@@ -279,7 +279,7 @@ private final class ProcessObserver {
             startJobs()
         }
         mainActor.send()
-        guard var blocked = awaitJobs(except: alreadyBlocked) else { return .busy }
+        guard var blocked = awaitJobs(except: alreadyBlocked), awaitSleep() else { return .busy }
 
         // A blocked thread may have woken up just now, and have run other jobs that were waiting for it.
         let isDoubtful = !blocked.contains(.pool) && jobs { $0.threads }.contains(where: occupied.contains)
@@ -331,6 +331,15 @@ private final class ProcessObserver {
                 let thread = ThreadStatus.currentID
                 jobs { $0 = ($0.pending - 1, $0.threads + [thread]) }
             }
+        }
+    }
+
+    /// Returns true once all threads sleep again. One thread can run our job while another is still busy with a job
+    /// that was waiting in front of it.
+    private func awaitSleep() -> Bool {
+        (1...Self.maxAttempts).contains { attempt in
+            IdleMonitor.pause(for: .microseconds(10 * (attempt - 1)))
+            return scanner.scan() == .asleep
         }
     }
 
