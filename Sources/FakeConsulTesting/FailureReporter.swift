@@ -63,9 +63,12 @@ struct FailureReporter: Sendable {
 
         if let error, !Self.isControlFlow(error) {
             let line = (error as? FakeConsulError)?.location.map {
-                SourceLocation(fileID: $0.fileID, filePath: $0.filePath, line: $0.line, column: 1)
+                let fileID = "\(test.id.moduleName)/\($0.fileName)"
+                return SourceLocation(fileID: fileID, filePath: $0.filePath, line: $0.line, column: 1)
             }
-            Issue.record(error, hint(for: error), sourceLocation: place ?? line ?? test.sourceLocation)
+            // The issue shows the line, so the error need not repeat it.
+            let shown: any Error = (error as? FakeConsulError)?.located(at: nil) ?? error
+            Issue.record(shown, hint(for: error), sourceLocation: place ?? line ?? test.sourceLocation)
             return
         }
 

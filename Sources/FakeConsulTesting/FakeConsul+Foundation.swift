@@ -39,16 +39,20 @@ extension ConsulAPI {
         _ method: String,
         _ target: String,
         json: some Encodable,
-        headers: [String: String] = [:]
+        headers: [String: String] = [:],
+        filePath: String = #filePath,
+        line: Int = #line
     ) async throws -> ConsulResponse {
-        let encoder = JSONEncoder()
-        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-        return try await call(
-            method,
-            target,
-            json: String(decoding: encoder.encode(json), as: UTF8.self),
-            headers: headers
-        )
+        try await called(at: filePath, line) {
+            let encoder = JSONEncoder()
+            encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+            return try await call(
+                method,
+                target,
+                json: String(decoding: encoder.encode(json), as: UTF8.self),
+                headers: headers
+            )
+        }
     }
 
     /// Calls any endpoint with a dictionary as its JSON body. Otherwise the same as the `call` that takes a text.
@@ -57,14 +61,24 @@ extension ConsulAPI {
         _ method: String,
         _ target: String,
         json: [String: Any],
-        headers: [String: String] = [:]
+        headers: [String: String] = [:],
+        filePath: String = #filePath,
+        line: Int = #line
     ) async throws -> ConsulResponse {
-        guard JSONSerialization.isValidJSONObject(json) else {
-            throw FakeConsulError("must consist of strings, numbers, Booleans, arrays and dictionaries", field: "json")
-        }
+        try await called(at: filePath, line) {
+            guard JSONSerialization.isValidJSONObject(json) else {
+                throw FakeConsulError(
+                    "must consist of strings, numbers, Booleans, arrays and dictionaries",
+                    field: "json"
+                )
+            }
 
-        let data = try JSONSerialization.data(withJSONObject: json, options: [.sortedKeys, .withoutEscapingSlashes])
-        return try await call(method, target, json: String(decoding: data, as: UTF8.self), headers: headers)
+            let data = try JSONSerialization.data(
+                withJSONObject: json,
+                options: [.sortedKeys, .withoutEscapingSlashes]
+            )
+            return try await call(method, target, json: String(decoding: data, as: UTF8.self), headers: headers)
+        }
     }
 
     /// Sends a request whose body is `Data`. Otherwise the same as the `send` that takes bytes.
@@ -101,8 +115,14 @@ extension ConsulAPI {
 
 extension FakeConsul.KV {
     /// Sets a key to a binary value.
-    public func put(_ key: String, data: Data, flags: UInt64 = 0) async throws {
-        try await put(key, bytes: Array(data), flags: flags)
+    public func put(
+        _ key: String,
+        data: Data,
+        flags: UInt64 = 0,
+        filePath: String = #filePath,
+        line: Int = #line
+    ) async throws {
+        try await put(key, bytes: Array(data), flags: flags, filePath: filePath, line: line)
     }
 }
 

@@ -33,13 +33,22 @@ extension Trait where Self == FakeConsulTrait {
     ///     environment variables that change them. By default, the test runs once.
     ///   - regressions: schedules to run first. Copy each from `FAKE_CONSUL_SCHEDULE` in a report. Requires `seeds`.
     ///   - parallel: false to start each seed only when the previous one has ended. Use it if the seeds share state.
+    ///   - shared: true to start one simulation for all tests of a suite, which must be `.serialized`. Each test starts
+    ///     with an empty journal and without faults, but with the data that the earlier tests have left.
     public static func fakeConsul(
         _ options: FakeConsul.Options,
         seeds: ClosedRange<Int>? = nil,
         regressions: [String] = [],
-        parallel: Bool = true
+        parallel: Bool = true,
+        shared: Bool = false
     ) -> Self {
-        FakeConsulTrait(options: options, seeds: seeds, regressions: regressions, isParallel: parallel)
+        FakeConsulTrait(
+            options: options,
+            seeds: seeds,
+            regressions: regressions,
+            isParallel: parallel,
+            sharing: shared ? Sharing() : nil
+        )
     }
 
     /// Starts a simulated Consul for each test. The default is a single agent.
@@ -49,7 +58,7 @@ extension Trait where Self == FakeConsulTrait {
     /// ```
     ///
     /// The parameters are those of `FakeConsul.Options`, followed by those of
-    /// ``fakeConsul(_:seeds:regressions:parallel:)``, which describes the trait.
+    /// ``fakeConsul(_:seeds:regressions:parallel:shared:)``, which describes the trait.
     public static func fakeConsul(
         servers: Int? = nil,
         clients: Int? = nil,
@@ -70,7 +79,8 @@ extension Trait where Self == FakeConsulTrait {
         simulatesTelemetry: Bool = false,
         seeds: ClosedRange<Int>? = nil,
         regressions: [String] = [],
-        parallel: Bool = true
+        parallel: Bool = true,
+        shared: Bool = false
     ) -> Self {
         let options = FakeConsul.Options(
             servers: servers,
@@ -91,8 +101,13 @@ extension Trait where Self == FakeConsulTrait {
             recordingDirectory: recordingDirectory,
             simulatesTelemetry: simulatesTelemetry
         )
-        return fakeConsul(options, seeds: seeds, regressions: regressions, parallel: parallel)
+        return fakeConsul(options, seeds: seeds, regressions: regressions, parallel: parallel, shared: shared)
     }
+}
+
+/// The simulation that the tests of one suite share, while that suite runs.
+private final class Sharing: Sendable {
+    let consul = Locked<FakeConsul?>(nil)
 }
 
 /// A trait that starts a simulated Consul for each test. See `Trait.fakeConsul`.
@@ -101,9 +116,15 @@ public struct FakeConsulTrait: TestTrait, SuiteTrait, TestScoping {
     fileprivate let seeds: ClosedRange<Int>?
     fileprivate let regressions: [String]
     fileprivate let isParallel: Bool
+    fileprivate let sharing: Sharing?
 
-    /// Always true, so that each test of a suite gets its own simulation.
+    /// Always true, so that the trait applies to each test of a suite.
     public var isRecursive: Bool { true }
+
+    /// Returns the trait for each test case, and for a suite whose tests share a simulation. Swift Testing calls this.
+    public func scopeProvider(for test: Test, testCase: Test.Case?) -> Self? {
+        testCase != nil || sharing != nil ? self : nil
+    }
 
     /// Runs a test case with its simulations. Swift Testing calls this.
     public func provideScope(
@@ -111,10 +132,21 @@ public struct FakeConsulTrait: TestTrait, SuiteTrait, TestScoping {
         testCase: Test.Case?,
         performing function: @Sendable () async throws -> Void
     ) async throws {
+        if let sharing, testCase == nil {
+            return try await share(sharing, in: test, function)
+        }
+
         // Scopes nest from the outermost suite to the test, and only the innermost trait applies.
         let position = Self.overriddenCount.get() + 1
         if position < test.traits.count(where: { $0 is Self }) {
             return try await Self.overriddenCount.withValue(position, operation: function)
+        }
+
+        if let consul = sharing?.consul({ $0 }) {
+            try await consul.beginSharedTest(TestName(test.name))
+            return try await withCleanup({ await consul.endSharedTest() }) {
+                try await run(test, testCase, with: consul, function)
+            }
         }
 
         try FakeConsul.checkIsNotEnclosed()
@@ -146,6 +178,27 @@ public struct FakeConsulTrait: TestTrait, SuiteTrait, TestScoping {
         }
     }
 
+    /// Keeps a simulation running during a suite. The tests and suites inside it find that simulation running.
+    private func share(_ sharing: Sharing, in test: Test, _ function: @Sendable () async throws -> Void) async throws {
+        guard sharing.consul({ $0 == nil }) else { return try await function() }
+        guard test.traits.contains(where: { $0 is ParallelizationTrait }) else {
+            throw FakeConsulError("requires .serialized, so that no test sees the faults of another", field: "shared")
+        }
+        guard seeds == nil, regressions.isEmpty else {
+            throw FakeConsulError("can't be combined with seeds", field: "shared")
+        }
+
+        try FakeConsul.checkIsNotEnclosed()
+        try await runTest(on: FakeConsul.start(options, for: TestName(test.name))) { consul in
+            sharing.consul { $0 = consul }
+            defer {
+                sharing.consul { $0 = nil }
+                consul.removeRecordingIfPassed()
+            }
+            try await function()
+        }
+    }
+
     /// The number of the test's traits that have been skipped in favor of a later one.
     private static let overriddenCount = TaskLocal(wrappedValue: 0)
 
@@ -156,7 +209,11 @@ public struct FakeConsulTrait: TestTrait, SuiteTrait, TestScoping {
         _ function: @Sendable () async throws -> Void
     ) async throws {
         // A test that throws may just have been skipped.
-        defer { consul.removeRecordingIfPassed() }
+        defer {
+            if sharing == nil {
+                consul.removeRecordingIfPassed()
+            }
+        }
 
         try await FakeConsul.running.withValue(consul) {
             try await FailureReporter(consul: consul, test: test, testCase: testCase).run {

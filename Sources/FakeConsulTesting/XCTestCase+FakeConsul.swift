@@ -9,7 +9,7 @@ extension XCTestCase {
     ///
     /// ```swift
     /// func testClientSurvivesLeaderLoss() async throws {
-    ///     let consul = try await startFakeConsul(.init(servers: 3))
+    ///     let consul = try await startFakeConsul(servers: 3)
     ///     ...
     /// }
     /// ```
@@ -25,7 +25,7 @@ extension XCTestCase {
     ///   - isolation: the caller's actor.
     /// - Throws: `FakeConsulError` if the simulation cannot start.
     public func startFakeConsul(
-        _ options: FakeConsul.Options = FakeConsul.Options(),
+        _ options: FakeConsul.Options,
         isolation: isolated (any Actor)? = #isolation
     ) async throws -> FakeConsul {
         try FakeConsul.checkIsNotEnclosed()
@@ -48,7 +48,7 @@ extension XCTestCase {
     /// - Throws: `FakeConsulError` if the simulation cannot start, or if the caller is not on the main thread, where
     ///   XCTest runs synchronous tests.
     @available(*, noasync, message: "await the call instead")
-    public func startFakeConsul(_ options: FakeConsul.Options = FakeConsul.Options()) throws -> FakeConsul {
+    public func startFakeConsul(_ options: FakeConsul.Options) throws -> FakeConsul {
         guard Thread.isMainThread else {
             throw FakeConsulError("call startFakeConsul on the main thread, or await it")
         }
@@ -57,6 +57,94 @@ extension XCTestCase {
         let observer = MainActor.assumeIsolated { FailureObserver.shared }
         let name = testName
         return adopt(try runBlocking { try await FakeConsul.start(options, for: name) }, observer)
+    }
+
+    /// Starts a simulated Consul for the current test, with the parameters of `FakeConsul.Options`. The default is a
+    /// single agent.
+    public func startFakeConsul(
+        servers: Int? = nil,
+        clients: Int? = nil,
+        datacenters: KeyValuePairs<String, FakeConsul.Datacenter> = [:],
+        copyOf: String? = nil,
+        instances: KeyValuePairs<String, Int> = [:],
+        acl: FakeConsul.ACLMode = .disabled,
+        https: Bool = false,
+        configuration: String = "",
+        seedData: String? = nil,
+        port: Int = 0,
+        seed: UInt64? = nil,
+        consulVersion: ConsulRelease? = nil,
+        startsCold: Bool = false,
+        clock: FakeConsul.ClockMode = .running(),
+        recordingFile: String? = nil,
+        recordingDirectory: String? = nil,
+        simulatesTelemetry: Bool = false,
+        isolation: isolated (any Actor)? = #isolation
+    ) async throws -> FakeConsul {
+        let options = FakeConsul.Options(
+            servers: servers,
+            clients: clients,
+            datacenters: datacenters,
+            copyOf: copyOf,
+            instances: instances,
+            acl: acl,
+            https: https,
+            configuration: configuration,
+            seedData: seedData,
+            port: port,
+            seed: seed,
+            consulVersion: consulVersion,
+            startsCold: startsCold,
+            clock: clock,
+            recordingFile: recordingFile,
+            recordingDirectory: recordingDirectory,
+            simulatesTelemetry: simulatesTelemetry
+        )
+        return try await startFakeConsul(options)
+    }
+
+    /// Starts a simulated Consul for the current synchronous test, with the parameters of `FakeConsul.Options`. The
+    /// default is a single agent.
+    @available(*, noasync, message: "await the call instead")
+    public func startFakeConsul(
+        servers: Int? = nil,
+        clients: Int? = nil,
+        datacenters: KeyValuePairs<String, FakeConsul.Datacenter> = [:],
+        copyOf: String? = nil,
+        instances: KeyValuePairs<String, Int> = [:],
+        acl: FakeConsul.ACLMode = .disabled,
+        https: Bool = false,
+        configuration: String = "",
+        seedData: String? = nil,
+        port: Int = 0,
+        seed: UInt64? = nil,
+        consulVersion: ConsulRelease? = nil,
+        startsCold: Bool = false,
+        clock: FakeConsul.ClockMode = .running(),
+        recordingFile: String? = nil,
+        recordingDirectory: String? = nil,
+        simulatesTelemetry: Bool = false
+    ) throws -> FakeConsul {
+        let options = FakeConsul.Options(
+            servers: servers,
+            clients: clients,
+            datacenters: datacenters,
+            copyOf: copyOf,
+            instances: instances,
+            acl: acl,
+            https: https,
+            configuration: configuration,
+            seedData: seedData,
+            port: port,
+            seed: seed,
+            consulVersion: consulVersion,
+            startsCold: startsCold,
+            clock: clock,
+            recordingFile: recordingFile,
+            recordingDirectory: recordingDirectory,
+            simulatesTelemetry: simulatesTelemetry
+        )
+        return try startFakeConsul(options)
     }
 
     /// Runs `body` once for each seed, each time with a new simulated Consul, until the test fails.

@@ -237,7 +237,8 @@ def check_hcl(text, may_fail=False):
         run(BINARY, "scenario", "run" if can_run else "validate", write("example.hcl", text))
     elif re.search(r"\bpolicy *=", text):
         create = [BINARY, "acl", "policy", "create", "-name=example", "-rules", text]
-        run(BINARY, "run", "-sim-acl=deny", "--", *create)
+        as_operator = ["sh", "-c", 'CONSUL_HTTP_TOKEN=$CONSUL_SIM_MANAGEMENT_TOKEN exec "$@"', "sh"]
+        run(BINARY, "run", "-sim-acl=deny", "--", *as_operator, *create)
     else:
         check_configuration(text)
 

@@ -17,11 +17,11 @@ struct ControlAPITests {
             200
         )
 
-        let before = await consul.now
+        let before = consul.now
         let response = try client.send("POST", "/sim/v1/clock/advance", Array(#"{"by":"1h"}"#.utf8))
         expectEqual(response.status, 200)
 
-        let after = await consul.now
+        let after = consul.now
         expectEqual(after - before, .seconds(3600))
         expectEqual(
             JSONValue.reading(response.body)?["now"]?.text,
@@ -82,10 +82,10 @@ struct ControlAPITests {
             try await consul.send("PUT", "/v1/session/renew/\(session)")
 
             let client = try AgentClient(address: consul.simAddress)
-            let before = consul.clock.now
+            let before = consul.now
             let body = Heartbeats.keep.json(advancingBy: .seconds(60))
             try expectEqual(client.send("POST", "/sim/v1/clock/advance", body).status, 200)
-            expectAtLeast(consul.clock.now, before + .seconds(60))
+            expectAtLeast(consul.now, before + .seconds(60))
             try await expectEqual(consul.kv.get("lock")?.session, session)
 
             let dead = try Heartbeats("keep", dead: ["worker"]).json(advancingBy: .seconds(60))

@@ -18,9 +18,9 @@ struct BlockingTests {
     @Test(arguments: 1...16)
     func blocking_advancesTheClock_whileThePoolIsBlocked(number: Int) throws {
         let consul = try FakeConsul.current
-        let start = consul.clock.now
+        let start = consul.now
         try consul.blocking { try await $0.advance(by: .seconds(60)) }
-        expectAtLeast(consul.clock.now, start + .seconds(60))
+        expectAtLeast(consul.now, start + .seconds(60))
     }
 
     @Test func blocking_rethrows() throws {

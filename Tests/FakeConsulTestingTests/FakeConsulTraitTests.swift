@@ -52,6 +52,47 @@ struct FakeConsulTraitTests {
         }
     }
 
+    @Suite(.serialized, .fakeConsul(shared: true))
+    struct InSharingSuite {
+        private static let runs = Locked(0)
+
+        @Test(arguments: 1...3)
+        func everyTest_getsTheData_butNoFaultOrRequestOfTheOthers(_: Int) async throws {
+            let consul = try FakeConsul.current
+            let earlier = Self.runs { exchange(&$0, with: $0 + 1) }
+            try await expectEqual(consul.asClient.kv.get("runs")?.text ?? "0", "\(earlier)")
+            try await consul.verify(.all, .exactly(1))
+
+            try await consul.kv.put("runs", "\(earlier + 1)")
+            try await consul.inject(.wire(.all, .respond(status: 403)))
+            try await expectEqual(consul.send("GET", "/v1/kv/runs").status, 403)
+        }
+
+        @Test func laterTest_findsTheSameSimulation() async throws {
+            try await expectEqual(FakeConsul.current.kv.get("runs")?.text ?? "0", "\(Self.runs { $0 })")
+        }
+    }
+
+    @Suite(.serialized, .fakeConsul(servers: 3, clients: 1, clock: .manual, shared: true))
+    struct InSuiteWithOutages {
+        @Test(arguments: 1...3)
+        func everyTest_startsWithAWorkingCluster(_: Int) async throws {
+            let consul = try FakeConsul.current
+            await expectNotEqual(consul.leader, nil)
+            try await consul.kv.put("k", "v")
+            try await consul.inject(.crash(.majority))
+        }
+    }
+
+    @Test func sharing_requiresASerializedSuite() async throws {
+        let trait: FakeConsulTrait = .fakeConsul(shared: true)
+        let test = try require(Test.current)
+        let error = await #expect(throws: FakeConsulError.self) {
+            try await trait.provideScope(for: test, testCase: nil) {}
+        }
+        expect(error?.reason ?? "", hasPrefix: "requires .serialized")
+    }
+
     @Test func current_throws_withoutTheTrait() {
         #expect(throws: FakeConsulError.self) { try FakeConsul.current }
     }

@@ -54,7 +54,7 @@ struct PlainTestTests {
     func newLeader_isNotTheOldOne(fault: Fault) async throws {
         let consul = try FakeConsul.current
         let old = await consul.leader
-        try await consul.inject(fault)
+        try await consul.inject(fault, allowsInconclusive: true)
         try await consul.wait(for: .newLeader)
         await expectNotEqual(consul.leader, old)
         try await consul.kv.put("k", "v")
@@ -66,7 +66,7 @@ struct PlainTestTests {
         try await consul.withFault(.fail(.connectionRefused), allowsInconclusive: true) {
             try await consul.kv.put("k", "v")
         }
-        try await consul.inject(WireRule(.all, .respond(status: 500), probability: 1.0, count: 2))
+        try await consul.inject(.wire(.all, .respond(status: 500), probability: 1.0, count: 2))
         try await consul.register(.init("web"))
         try await consul.call("PUT", "/v1/kv/k", json: ["a": 1])
 
@@ -98,11 +98,11 @@ struct PlainTestTests {
         let new = try await consul.createToken(rules: rules)
 
         for _ in 0..<2 {
-            let start = await consul.now
+            let start = consul.now
             for (token, status) in [(old, 403), (other, 404), (new, 404)] {
                 try await expectEqual(consul.withToken(token).send("GET", "/v1/kv/k").status, status)
             }
-            await expectLessThan(start.duration(to: consul.now), .seconds(1))
+            expectLessThan(start.duration(to: consul.now), .seconds(1))
 
             try await consul.inject(.restart(.servers, wipingData: true))
             try await consul.advance(by: .seconds(120))
@@ -162,7 +162,68 @@ struct PlainTestTests {
         try await expectEqual(consul.health.instances(of: "web").map(\.service), [service, service])
     }
 
+    @Test(.fakeConsul(clock: .manual))
+    func register_rejectsASecondInstanceWithoutAnID() async throws {
+        let consul = try FakeConsul.current
+        try await consul.register(.init("web", port: 8001, health: .critical))
+        try await consul.register(.init("web", port: 8001, meta: ["zone": "a"]))
+        let error = await #expect(throws: FakeConsulError.self) { try await consul.register(.init("web", port: 8002)) }
+        expect(error?.reason ?? "", contains: "give the second instance an id")
+
+        try await consul.register(.init("web", id: "web-2", port: 8002))
+        try await expectEqual(consul.health.instances(of: "web").map(\.service.meta), [["zone": "a"], [:]])
+    }
+
+    @Test func errors_pointAtTheirCall() async throws {
+        try await withFakeConsul(clock: .manual) { consul in
+            let calls: [(line: Int, call: () async throws -> Void)] = [
+                (#line, { try await consul.setCheck("unknown", .passing) }),
+                (#line, { try await consul.kv.put("", data: Data()) }),
+                (#line, { try await consul.call("PUT", "/v1/unknown", json: ["a": 1]) }),
+                (#line, { try await consul.advance(by: .seconds(1), heartbeats: .keep(except: ["unknown"])) }),
+                (#line, { try await consul.inject(.crash("unknown")) }),
+            ]
+            for (line, call) in calls {
+                let error = await #expect(throws: FakeConsulError.self) { try await call() }
+                expect(error?.description ?? "", hasPrefix: "PlainTestTests.swift:\(line): ")
+            }
+        }
+    }
+
     // MARK: The code under test
+
+    @Test(arguments: [Fault.pause("c1"), .partition([["c1"]]), .slow(.all, latency: .seconds(1))], [true, false])
+    func fault_isInconclusive_ifNoClientUsesTheSimulation(fault: Fault, hasClient: Bool) async throws {
+        do {
+            try await withFakeConsul(servers: 3, clients: 1, seed: 1, clock: .manual) { consul in
+                try await consul.kv.put("flag", "on")
+                try await consul.withFault(fault) {}
+                _ = hasClient ? try await consul.send("GET", "/v1/agent/self") : nil
+            }
+            expect(hasClient)
+        } catch let error as FakeConsulError where !hasClient {
+            expectEqual(error.code, .inconclusive)
+            expect(error.reason, contains: "is created after the simulation has started")
+        }
+    }
+
+    @Test(.fakeConsul(clock: .manual))
+    func match_looksAtHeadersAndTheBody() async throws {
+        let consul = try FakeConsul.current
+        try await consul.inject(.wire(.post("/v1/query", body: "broken"), .respond(status: 500)))
+        for (name, status) in [("broken", 500), ("web", 200)] {
+            let body = Data(#"{"Name": "q", "Service": {"Service": "\#(name)"}}"#.utf8)
+            try await expectEqual(
+                consul.send("POST", "/v1/query", headers: ["X-Team": name], body: body).status,
+                status
+            )
+        }
+
+        try await consul.verify(.post("/v1/query"), .exactly(2))
+        try await consul.verify(.post("/v1/query", headers: ["x-team": "web"], body: #""web""#), .exactly(1))
+        try await consul.verify(.post("/v1/query", headers: ["X-Team": "we"]), .exactly(0))
+        try await consul.verify(.post("/v1/query", headers: ["X-Team": "web"], body: "broken"), .exactly(0))
+    }
 
     private struct Registration: Codable {
         enum CodingKeys: String, CodingKey {
@@ -219,6 +280,11 @@ struct PlainTestTests {
             try await consul.send("PUT", "/v1/kv/k", body: body)
         }
         await expectEqual(consul.journal.entries().map(\.body?.count), [nil, body.count])
+
+        let error = await #expect(throws: FakeConsulError.self) {
+            try await consul.verify(.put("/v1/kv/k", body: "secret"), .exactly(0))
+        }
+        expectEqual(error?.code, .inconclusive)
     }
 
     @Test(.fakeConsul(acl: .denyByDefault, clock: .manual))
@@ -288,13 +354,13 @@ struct PlainTestTests {
         )
         try await withFakeConsul(.init(servers: 3, clients: 1, seed: 1, clock: .manual)) { consul in
             try await consul.asClient.register(.init("web"))
-            let start = await consul.now
+            let start = consul.now
             do {
                 try await expectEqual(consul.run(scenario).passed, isMet)
             } catch let error as FakeConsulError where !isMet {
                 expectEqual(error.code, .simulationFailed)
             }
-            await expect(start.duration(to: consul.now), isIn: .seconds(21) ... .seconds(200))
+            expect(start.duration(to: consul.now), isIn: .seconds(21) ... .seconds(200))
         }
     }
 }

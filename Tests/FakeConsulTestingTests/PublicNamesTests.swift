@@ -8,8 +8,7 @@ import Scenarios
 import Testing
 import XCTest
 
-/// A user can't qualify a name with `FakeConsul.`, because the actor hides the module. This file doesn't compile if a
-/// public name is ambiguous next to the modules that tests import.
+/// This file doesn't compile if a public name is ambiguous next to the modules that tests import.
 struct PublicNamesTests {
     @Test func topLevelNames_referToOurTypes() {
         let types: [Any.Type] = [
@@ -59,6 +58,12 @@ struct PublicNamesTests {
 
         let modules = Set(types.map { String(reflecting: $0).prefix { $0 != "." } })
         expectEqual(modules, ["FakeConsul", "FakeConsulPrimitives", "FakeConsulTesting", "Scenarios"])
+    }
+
+    /// The actor hides the module, so this needs an alias for each type.
+    @Test func topLevelNames_canBeQualified() {
+        expect(FakeConsul.ConsulResponse.self == ConsulResponse.self)
+        expectEqual(FakeConsul.Fault.crash(FakeConsul.AgentSelector.leader), .crash(.leader))
     }
 
     /// Swift Testing prints the arguments of a parameterized test.

@@ -124,6 +124,7 @@ final class XCTestFailureTests: XCTestCase {
             XCTAssertEqual(result.status, 1, name)
             XCTAssertEqual(result.seeds, ["42"], name)
             XCTAssertTrue(result.output.contains("GET /v1/kv/planted"), result.output)
+            XCTAssertEqual(result.output.components(separatedBy: "FAKE_CONSUL_SEED=").count, 2, result.output)
         }
     }
 

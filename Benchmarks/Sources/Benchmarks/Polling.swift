@@ -35,7 +35,7 @@ enum Polling {
             }
 
             let polls = await consul.journal.entries()
-            let pauses = await zip(polls, polls.dropFirst().map(\.at) + [consul.now]).map { poll, next in
+            let pauses = zip(polls, polls.dropFirst().map(\.at) + [consul.now]).map { poll, next in
                 poll.at.duration(to: next) - (poll.duration ?? .zero)
             }
             print("an hour of polling: \(time / .seconds(3_600)) of real time")
@@ -52,7 +52,7 @@ enum Polling {
         try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
             guard let url = URL(string: "http://\(consul.address)/v1/kv/a") else { return }
 
-            try await consul.inject(WireRule(.all, .delay(.seconds(1))))
+            try await consul.inject(.wire(.all, .delay(.seconds(1))))
             let poller = Task { [clock = consul.clock] in
                 while true {
                     try await withThrowingTaskGroup(of: Void.self) { group in

@@ -5,6 +5,10 @@ import FakeConsul
 import FakeConsulTesting
 import XCTest
 
+#if canImport(FoundationNetworking)
+import FoundationNetworking
+#endif
+
 // The fragments in docs/guides that are not part of a test. They are here so that the compiler checks them.
 
 /// Stands for the reader's own code.
@@ -61,5 +65,23 @@ extension XCTestCase {
                 // the same body
             }
         }
+    }
+}
+
+private func fetchWithATimeout(_ url: URL, clock: some Clock<Duration>) async throws {
+    try await withThrowingTaskGroup(of: Void.self) { group in
+        group.addTask { _ = try await URLSession.shared.data(from: url) }
+        group.addTask {
+            try await clock.sleep(for: .seconds(60))
+            throw URLError(.timedOut)
+        }
+        try await group.next()
+        group.cancelAll()
+    }
+}
+
+private func holdDuringAnAdvance(_ consul: FakeConsul) async throws {
+    try await consul.advance(by: .seconds(600), always: "every check passes") {
+        try await consul.health.checks().allSatisfy { $0.status == .passing }
     }
 }

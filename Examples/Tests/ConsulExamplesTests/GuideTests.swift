@@ -25,7 +25,7 @@ func skipsFailingInstances() async throws {
 @Test(.fakeConsul())
 func retriesAfterErrors() async throws {
     let consul = try FakeConsul.current
-    try await consul.inject(WireRule(.get("/v1/health/*"), .respond(status: 500), count: 2))
+    try await consul.inject(.wire(.get("/v1/health/*"), .respond(status: 500), count: 2))
     try await consul.register(.init("web", port: 8001))
 
     #expect(try await DiscoveryClient(url: consul.url).ports(of: "web") == [8001])
@@ -35,7 +35,7 @@ func retriesAfterErrors() async throws {
 @Test(.fakeConsul())
 func givesUpOnASlowAgent() async throws {
     let consul = try FakeConsul.current
-    try await consul.inject(WireRule(.all, .delay(.seconds(600))))
+    try await consul.inject(.wire(.all, .delay(.seconds(600))))
 
     let client = DiscoveryClient(url: consul.url, timeout: 2)
     await #expect(throws: URLError.self) { try await client.ports(of: "web") }

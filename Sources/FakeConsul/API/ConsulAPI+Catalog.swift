@@ -96,62 +96,85 @@ extension FakeConsul {
     /// Typed access to the catalog.
     ///
     /// Its writes are for external nodes, which have no agent. An agent reverts changes to its own node, so use
-    /// ``ConsulAPI/register(_:)`` for those. See ``ConsulAPI`` for the errors that every call can throw.
+    /// ``ConsulAPI/register(_:filePath:line:)`` for those. See ``ConsulAPI`` for the errors that every call can throw.
     public struct Catalog: Sendable {
         let transport: Transport
 
         /// Returns the names of the known datacenters, the nearest first.
-        public func datacenters() async throws -> [String] {
-            try await transport.request("GET", "/v1/catalog/datacenters").strings()
+        public func datacenters(filePath: String = #filePath, line: Int = #line) async throws -> [String] {
+            try await called(at: filePath, line) {
+                try await transport.request("GET", "/v1/catalog/datacenters").strings()
+            }
         }
 
         /// Returns all nodes of the datacenter, sorted by name.
-        public func nodes() async throws -> [Node] {
-            let list = try await transport.list("/v1/catalog/nodes") { store, authorizer, watch in
-                authorizer.visible(store.catalog.listNodes(watch: &watch).value).isFiltered
+        public func nodes(filePath: String = #filePath, line: Int = #line) async throws -> [Node] {
+            try await called(at: filePath, line) {
+                let list = try await transport.list("/v1/catalog/nodes") { store, authorizer, watch in
+                    authorizer.visible(store.catalog.listNodes(watch: &watch).value).isFiltered
+                }
+                return try list.elements().map(Node.init(json:))
             }
-            return try list.elements().map(Node.init(json:))
         }
 
         /// Returns the names of all services of the datacenter, each with the sorted tags of its instances.
-        public func services() async throws -> [String: [String]] {
-            let list = try await transport.list("/v1/catalog/services") { store, authorizer, watch in
-                let needsNode = store.release.has(.readableNodesOnly)
-                return store.catalog.listServices(watch: &watch).value.contains {
-                    !ListedService(record: $0, needsNode: needsNode).isVisible(to: authorizer)
+        public func services(filePath: String = #filePath, line: Int = #line) async throws -> [String: [String]] {
+            try await called(at: filePath, line) {
+                let list = try await transport.list("/v1/catalog/services") { store, authorizer, watch in
+                    let needsNode = store.release.has(.readableNodesOnly)
+                    return store.catalog.listServices(watch: &watch).value.contains {
+                        !ListedService(record: $0, needsNode: needsNode).isVisible(to: authorizer)
+                    }
                 }
+                return try list.dictionary { try $0.strings().sorted() }
             }
-            return try list.dictionary { try $0.strings().sorted() }
         }
 
         /// Adds or updates an external node, and optionally a service on it.
         ///
-        /// The service's check keeps its status until you change that with ``ConsulAPI/setCheck(_:_:output:)``.
-        public func register(_ node: Node, service: Service? = nil) async throws {
-            var body: [String: JSONValue] = [
-                "Node": node.name.document, "Address": node.address.document, "NodeMeta": node.meta.document,
-            ]
+        /// The service's check keeps its status until you call
+        /// ``ConsulAPI/setCheck(_:_:output:filePath:line:)``.
+        public func register(
+            _ node: Node,
+            service: Service? = nil,
+            filePath: String = #filePath,
+            line: Int = #line
+        ) async throws {
+            try await called(at: filePath, line) {
+                var body: [String: JSONValue] = [
+                    "Node": node.name.document, "Address": node.address.document, "NodeMeta": node.meta.document,
+                ]
 
-            if let service {
-                body["Service"] = .object(merging: service.members, ["Service": service.name])
-                body["Check"] = service.health.map {
-                    .object(merging: ["Name": service.checkID, "ServiceID": service.id, "Status": $0.rawValue])
+                if let service {
+                    body["Service"] = .object(merging: service.members, ["Service": service.name])
+                    body["Check"] = service.health.map {
+                        .object(merging: ["Name": service.checkID, "ServiceID": service.id, "Status": $0.rawValue])
+                    }
                 }
-            }
 
-            try await transport.request("PUT", "/v1/catalog/register", body.document).requireTrue()
+                try await transport.request("PUT", "/v1/catalog/register", body.document).requireTrue()
+            }
         }
 
         /// Removes a node with its services, checks and sessions. Does nothing if it does not exist.
-        public func deregister(node: String) async throws {
-            try await deregister(["Node": node])
+        public func deregister(node: String, filePath: String = #filePath, line: Int = #line) async throws {
+            try await called(at: filePath, line) {
+                try await deregister(["Node": node])
+            }
         }
 
         /// Removes a service and its checks from a node.
-        public func deregister(service id: String, node: String) async throws {
-            // Consul would remove the whole node.
-            guard !id.isEmpty else { throw FakeConsulError("must not be empty", field: "service") }
-            try await deregister(["Node": node, "ServiceID": id])
+        public func deregister(
+            service id: String,
+            node: String,
+            filePath: String = #filePath,
+            line: Int = #line
+        ) async throws {
+            try await called(at: filePath, line) {
+                // Consul would remove the whole node.
+                guard !id.isEmpty else { throw FakeConsulError("must not be empty", field: "service") }
+                try await deregister(["Node": node, "ServiceID": id])
+            }
         }
 
         private func deregister(_ body: JSONMembers) async throws {
@@ -175,30 +198,43 @@ extension FakeConsul {
         ///   - service: the service's name.
         ///   - tag: a tag that the instances must have; nil for all instances.
         ///   - passingOnly: true to omit instances with a check that isn't passing, including their node's checks.
+        ///   - filePath: the caller's file, for the error.
+        ///   - line: the caller's line.
         public func instances(
             of service: String,
             tag: String? = nil,
-            passingOnly: Bool = false
+            passingOnly: Bool = false,
+            filePath: String = #filePath,
+            line: Int = #line
         ) async throws -> [ServiceEntry] {
-            let query = "?passing=\(passingOnly)" + (tag.map { "&tag=" + PercentEncoding.encodeQueryPart($0) } ?? "")
-            let target = "/v1/health/service/" + PercentEncoding.encodePath(service) + query
-            let list = try await transport.list(target) { store, authorizer, watch in
-                let all = store.checkServiceNodes(service, ofPeer: "", tags: tag.map { [$0] }, watch: &watch)
-                return authorizer.visible(all.value).isFiltered
+            try await called(at: filePath, line) {
+                let query =
+                    "?passing=\(passingOnly)" + (tag.map { "&tag=" + PercentEncoding.encodeQueryPart($0) } ?? "")
+                let target = "/v1/health/service/" + PercentEncoding.encodePath(service) + query
+                let list = try await transport.list(target) { store, authorizer, watch in
+                    let all = store.checkServiceNodes(service, ofPeer: "", tags: tag.map { [$0] }, watch: &watch)
+                    return authorizer.visible(all.value).isFiltered
+                }
+                return try list.elements().map(ServiceEntry.init)
             }
-            return try list.elements().map(ServiceEntry.init)
         }
 
         /// Returns the checks of a node and of its services, or of all nodes if `node` is nil.
-        public func checks(node: String? = nil) async throws -> [Check] {
-            let target = "/v1/health/" + (node.map { "node/" + PercentEncoding.encodePath($0) } ?? "state/any")
-            let list = try await transport.list(target) { store, authorizer, watch in
-                let all =
-                    node.map { store.catalog.nodeChecks($0, watch: &watch) }
-                    ?? store.catalog.checks(inState: "any", watch: &watch)
-                return authorizer.visible(all.value).isFiltered
+        public func checks(
+            node: String? = nil,
+            filePath: String = #filePath,
+            line: Int = #line
+        ) async throws -> [Check] {
+            try await called(at: filePath, line) {
+                let target = "/v1/health/" + (node.map { "node/" + PercentEncoding.encodePath($0) } ?? "state/any")
+                let list = try await transport.list(target) { store, authorizer, watch in
+                    let all =
+                        node.map { store.catalog.nodeChecks($0, watch: &watch) }
+                        ?? store.catalog.checks(inState: "any", watch: &watch)
+                    return authorizer.visible(all.value).isFiltered
+                }
+                return try list.elements().map(Check.init)
             }
-            return try list.elements().map(Check.init)
         }
     }
 }

@@ -48,13 +48,21 @@ extension FakeConsul {
         // MARK: Reading
 
         /// Returns the key's value and metadata, or nil if the key does not exist.
-        public func get(_ key: String) async throws -> Pair? {
-            try await transport.find(target(key)).map { try Pair($0.single()) }
+        public func get(_ key: String, filePath: String = #filePath, line: Int = #line) async throws -> Pair? {
+            try await called(at: filePath, line) {
+                try await transport.find(target(key)).map { try Pair($0.single()) }
+            }
         }
 
         /// Returns all pairs whose keys begin with the prefix, sorted by key.
-        public func list(_ prefix: String = "") async throws -> [Pair] {
-            try await elements(prefix, "recurse").map(Pair.init)
+        public func list(
+            _ prefix: String = "",
+            filePath: String = #filePath,
+            line: Int = #line
+        ) async throws -> [Pair] {
+            try await called(at: filePath, line) {
+                try await elements(prefix, "recurse").map(Pair.init)
+            }
         }
 
         /// Returns all keys that begin with the prefix, sorted.
@@ -63,9 +71,18 @@ extension FakeConsul {
         ///   - prefix: the beginning of the keys.
         ///   - separator: if not empty, each key is cut after the first separator that follows the prefix, as in a
         ///     directory listing.
-        public func keys(_ prefix: String = "", separator: String = "") async throws -> [String] {
-            let query = separator.isEmpty ? "keys" : "keys&separator=" + PercentEncoding.encodeQueryPart(separator)
-            return try await elements(prefix, query).map { try $0.string() }
+        ///   - filePath: the caller's file, for the error.
+        ///   - line: the caller's line.
+        public func keys(
+            _ prefix: String = "",
+            separator: String = "",
+            filePath: String = #filePath,
+            line: Int = #line
+        ) async throws -> [String] {
+            try await called(at: filePath, line) {
+                let query = separator.isEmpty ? "keys" : "keys&separator=" + PercentEncoding.encodeQueryPart(separator)
+                return try await elements(prefix, query).map { try $0.string() }
+            }
         }
 
         private func elements(_ prefix: String, _ query: String) async throws -> [ResponseValue] {
@@ -78,13 +95,27 @@ extension FakeConsul {
         // MARK: Writing
 
         /// Sets a key.
-        public func put(_ key: String, _ value: String, flags: UInt64 = 0) async throws {
-            try await put(key, bytes: Array(value.utf8), flags: flags)
+        public func put(
+            _ key: String,
+            _ value: String,
+            flags: UInt64 = 0,
+            filePath: String = #filePath,
+            line: Int = #line
+        ) async throws {
+            try await put(key, bytes: Array(value.utf8), flags: flags, filePath: filePath, line: line)
         }
 
         /// Sets a key to a binary value.
-        public func put(_ key: String, bytes: [UInt8], flags: UInt64 = 0) async throws {
-            try await transport.write("PUT", target(key, "flags=\(flags)"), bytes: bytes).requireTrue()
+        public func put(
+            _ key: String,
+            bytes: [UInt8],
+            flags: UInt64 = 0,
+            filePath: String = #filePath,
+            line: Int = #line
+        ) async throws {
+            try await called(at: filePath, line) {
+                try await transport.write("PUT", target(key, "flags=\(flags)"), bytes: bytes).requireTrue()
+            }
         }
 
         /// Sets a key only if it hasn't changed (check-and-set). An index of 0 requires that the key doesn't exist.
@@ -94,9 +125,18 @@ extension FakeConsul {
             _ key: String,
             _ value: String,
             flags: UInt64 = 0,
-            ifModifyIndex index: UInt64
+            ifModifyIndex index: UInt64,
+            filePath: String = #filePath,
+            line: Int = #line
         ) async throws -> Bool {
-            try await put(key, bytes: Array(value.utf8), flags: flags, ifModifyIndex: index)
+            try await put(
+                key,
+                bytes: Array(value.utf8),
+                flags: flags,
+                ifModifyIndex: index,
+                filePath: filePath,
+                line: line
+            )
         }
 
         /// Sets a key to a binary value only if it hasn't changed. An index of 0 requires that the key doesn't exist.
@@ -106,26 +146,41 @@ extension FakeConsul {
             _ key: String,
             bytes: [UInt8],
             flags: UInt64 = 0,
-            ifModifyIndex index: UInt64
+            ifModifyIndex index: UInt64,
+            filePath: String = #filePath,
+            line: Int = #line
         ) async throws -> Bool {
-            try await transport.write("PUT", target(key, "flags=\(flags)&cas=\(index)"), bytes: bytes).bool()
+            try await called(at: filePath, line) {
+                try await transport.write("PUT", target(key, "flags=\(flags)&cas=\(index)"), bytes: bytes).bool()
+            }
         }
 
         /// Deletes a key. Does nothing if it does not exist.
-        public func delete(_ key: String) async throws {
-            try await transport.request("DELETE", target(key)).requireTrue()
+        public func delete(_ key: String, filePath: String = #filePath, line: Int = #line) async throws {
+            try await called(at: filePath, line) {
+                try await transport.request("DELETE", target(key)).requireTrue()
+            }
         }
 
         /// Deletes a key only if it hasn't changed.
         ///
         /// - Returns: false if the key exists with another ``Pair/modifyIndex``. In that case, nothing changes.
-        public func delete(_ key: String, ifModifyIndex index: UInt64) async throws -> Bool {
-            try await transport.request("DELETE", target(key, "cas=\(index)")).bool()
+        public func delete(
+            _ key: String,
+            ifModifyIndex index: UInt64,
+            filePath: String = #filePath,
+            line: Int = #line
+        ) async throws -> Bool {
+            try await called(at: filePath, line) {
+                try await transport.request("DELETE", target(key, "cas=\(index)")).bool()
+            }
         }
 
         /// Deletes all keys that begin with the prefix.
-        public func deleteTree(_ prefix: String) async throws {
-            try await transport.request("DELETE", target(prefix, "recurse")).requireTrue()
+        public func deleteTree(_ prefix: String, filePath: String = #filePath, line: Int = #line) async throws {
+            try await called(at: filePath, line) {
+                try await transport.request("DELETE", target(prefix, "recurse")).requireTrue()
+            }
         }
 
         // MARK: Locks
@@ -134,34 +189,52 @@ extension FakeConsul {
         ///
         /// - Returns: false if another session holds the lock, or its lock delay hasn't passed yet.
         /// - Throws: Consul's error if the session doesn't exist.
-        public func acquire(_ key: String, session: String, value: String = "", flags: UInt64 = 0) async throws -> Bool
-        {
-            try await lock("acquire", key, session, value, flags)
+        public func acquire(
+            _ key: String,
+            session: String,
+            value: String = "",
+            flags: UInt64 = 0,
+            filePath: String = #filePath,
+            line: Int = #line
+        ) async throws -> Bool {
+            try await called(at: filePath, line) {
+                try await lock("acquire", key, session, value, flags)
+            }
         }
 
         /// Releases the lock on a key. As in Consul, this also sets the key's value and flags.
         ///
         /// - Returns: false if the session with this ID doesn't hold the lock.
-        public func release(_ key: String, session: String, value: String = "", flags: UInt64 = 0) async throws -> Bool
-        {
-            try await lock("release", key, session, value, flags)
+        public func release(
+            _ key: String,
+            session: String,
+            value: String = "",
+            flags: UInt64 = 0,
+            filePath: String = #filePath,
+            line: Int = #line
+        ) async throws -> Bool {
+            try await called(at: filePath, line) {
+                try await lock("release", key, session, value, flags)
+            }
         }
 
         /// Returns the session that holds the lock on a key; nil if the key isn't locked or doesn't exist.
-        public func holder(of key: String) async throws -> Session? {
-            var id = try await get(key)?.session
-            while let current = id {
-                if let session = try await transport.sessions.info(current) {
-                    return session
-                }
+        public func holder(of key: String, filePath: String = #filePath, line: Int = #line) async throws -> Session? {
+            try await called(at: filePath, line) {
+                var id = try await get(key)?.session
+                while let current = id {
+                    if let session = try await transport.sessions.info(current) {
+                        return session
+                    }
 
-                // The session has ended between the two requests, so another one may hold the lock by now.
-                id = try await get(key)?.session
-                guard id != current else {
-                    throw FakeConsulError(.invalidResponse, "\(key) is locked by the unknown session \(current)")
+                    // The session has ended between the two requests, so another one may hold the lock by now.
+                    id = try await get(key)?.session
+                    guard id != current else {
+                        throw FakeConsulError(.invalidResponse, "\(key) is locked by the unknown session \(current)")
+                    }
                 }
+                return nil
             }
-            return nil
         }
 
         private func lock(

@@ -75,22 +75,29 @@ extension FakeConsul {
 /// If the receiver names no agent, a call about an existing service or check goes to the agent that has it. It throws
 /// `invalidArgument` if several agents have it, and `connectionRefused` if that agent is not running.
 extension ConsulAPI {
-    /// Registers a service with the agent, or replaces the agent's service that has the same ID.
+    /// Registers a service with the agent, or replaces the agent's service that has the same ID. Give each instance
+    /// of a service its own ID.
     ///
     /// A second request reports the service's health, so that it survives a restart of the agent.
     /// The call succeeds even if the agent cannot update the catalog yet, as it does in Consul.
-    public func register(_ service: FakeConsul.Service) async throws {
-        let check: JSONMembers? = service.health.map { ["TTL": "87600h", "Status": $0.rawValue] }
-        let body = JSONValue.object(
-            merging: service.members,
-            ["Name": service.name],
-            check.map { ["Check": $0] } ?? [:]
-        )
-        try await transport.updateAgent("/v1/agent/service/register", body)
+    ///
+    /// - Throws: `invalidArgument` if a service without an ID of its own would replace one at another address or port.
+    public func register(_ service: FakeConsul.Service, filePath: String = #filePath, line: Int = #line) async throws {
+        try await called(at: filePath, line) {
+            try await transport.checkReplacesNoOtherInstance(service)
 
-        // An agent only saves a reported status, and ignores the initial one if it already has the check.
-        if let health = service.health {
-            try await transport.report(health, ofCheck: service.checkID)
+            let check: JSONMembers? = service.health.map { ["TTL": "87600h", "Status": $0.rawValue] }
+            let body = JSONValue.object(
+                merging: service.members,
+                ["Name": service.name],
+                check.map { ["Check": $0] } ?? [:]
+            )
+            try await transport.updateAgent("/v1/agent/service/register", body)
+
+            // An agent only saves a reported status, and ignores the initial one if it already has the check.
+            if let health = service.health {
+                try await transport.report(health, ofCheck: service.checkID)
+            }
         }
     }
 
@@ -98,8 +105,10 @@ extension ConsulAPI {
     ///
     /// - Throws: Consul's error with the status 404 if the service is unknown, or `invalidArgument` if the receiver
     ///   names no agent and several have the service.
-    public func deregister(service id: String) async throws {
-        try await owner(ofService: id).updateAgent("/v1/agent/service/deregister/" + PercentEncoding.encodePath(id))
+    public func deregister(service id: String, filePath: String = #filePath, line: Int = #line) async throws {
+        try await called(at: filePath, line) {
+            try await owner(ofService: id).updateAgent("/v1/agent/service/deregister/" + PercentEncoding.encodePath(id))
+        }
     }
 
     /// Sets the status and the output of any check, on the agent that has it or for an external node.
@@ -110,29 +119,52 @@ extension ConsulAPI {
     ///
     /// - Throws: Consul's error with the status 404 if the check is unknown, or `invalidArgument` if the receiver
     ///   names no agent and several have the check.
-    public func setCheck(_ id: String, _ status: FakeConsul.CheckStatus, output: String = "") async throws {
-        let owner = try await transport.toOwner(of: "the check \(GoQuote.quote(id))") { $0.check(id) != nil }
-        if owner.agent == nil, let check = try await transport.externalCheck(id) {
-            return try await transport.update(check, to: status, output: output)
+    public func setCheck(
+        _ id: String,
+        _ status: FakeConsul.CheckStatus,
+        output: String = "",
+        filePath: String = #filePath,
+        line: Int = #line
+    ) async throws {
+        try await called(at: filePath, line) {
+            let owner = try await transport.toOwner(of: "the check \(GoQuote.quote(id))") { $0.check(id) != nil }
+            if owner.agent == nil, let check = try await transport.externalCheck(id) {
+                return try await transport.update(check, to: status, output: output)
+            }
+            try await owner.report(status, ofCheck: id, output: output)
         }
-        try await owner.report(status, ofCheck: id, output: output)
     }
 
     /// Turns maintenance mode on or off for a service, on the agent that has it. It adds a critical check.
     ///
     /// - Throws: Consul's error with the status 404 if the service is unknown, or `invalidArgument` if the receiver
     ///   names no agent and several have the service.
-    public func setMaintenance(enabled isEnabled: Bool, service id: String, reason: String = "") async throws {
-        let path = "/v1/agent/service/maintenance/" + PercentEncoding.encodePath(id)
-        try await owner(ofService: id).updateAgent(path + maintenanceQuery(isEnabled, reason))
+    public func setMaintenance(
+        enabled isEnabled: Bool,
+        service id: String,
+        reason: String = "",
+        filePath: String = #filePath,
+        line: Int = #line
+    ) async throws {
+        try await called(at: filePath, line) {
+            let path = "/v1/agent/service/maintenance/" + PercentEncoding.encodePath(id)
+            try await owner(ofService: id).updateAgent(path + maintenanceQuery(isEnabled, reason))
+        }
     }
 
     /// Turns maintenance mode on or off for the agent's node. It adds a critical check, which affects all its services.
     ///
     /// - Throws: `invalidArgument` if the receiver names no agent and the cluster has several.
-    public func setNodeMaintenance(enabled isEnabled: Bool, reason: String = "") async throws {
-        let owner = try await transport.toOwner(of: "a node") { _ in true }
-        try await owner.updateAgent("/v1/agent/maintenance" + maintenanceQuery(isEnabled, reason))
+    public func setNodeMaintenance(
+        enabled isEnabled: Bool,
+        reason: String = "",
+        filePath: String = #filePath,
+        line: Int = #line
+    ) async throws {
+        try await called(at: filePath, line) {
+            let owner = try await transport.toOwner(of: "a node") { _ in true }
+            try await owner.updateAgent("/v1/agent/maintenance" + maintenanceQuery(isEnabled, reason))
+        }
     }
 
     private func owner(ofService id: String) async throws -> FakeConsul.Transport {
@@ -145,6 +177,23 @@ extension ConsulAPI {
 }
 
 extension FakeConsul.Transport {
+    /// Consul would silently replace that instance, so the test would have one less than it has registered.
+    fileprivate func checkReplacesNoOtherInstance(_ service: FakeConsul.Service) async throws {
+        guard service.id == service.name, isUsedByTest else { return }
+
+        let other = await consul.run { [agent] consul in
+            let agents = consul.host.world.cluster.agents.filter { agent == nil || $0.number == agent }
+            let known = agents.compactMap { $0.local.state.service(service.id) }
+            return known.first { $0.port != service.port || $0.address != service.address }?.port
+        }
+        guard let other else { return }
+
+        throw FakeConsulError(
+            "\(service.name) is already registered with another address or port (\(other)): give the second instance "
+                + "an id, or deregister the first one"
+        )
+    }
+
     /// Returns the catalog's check of a node without an agent.
     fileprivate func externalCheck(_ id: String) async throws -> JSONValue? {
         let agents = Set(consul.agentInfos.map(\.node))

@@ -66,6 +66,8 @@ extension FakeConsul {
         ///   - behavior: what happens to the locked keys when the session ends.
         ///   - lockDelay: the time after the session's end during which its locks cannot be acquired.
         ///   - checks: the IDs of the node's checks that end the session if they become critical.
+        ///   - filePath: the caller's file, for the error.
+        ///   - line: the caller's line.
         /// - Returns: the session's ID.
         public func create(
             name: String = "",
@@ -73,45 +75,57 @@ extension FakeConsul {
             ttl: Duration? = nil,
             behavior: Session.Behavior = .release,
             lockDelay: Duration = .seconds(15),
-            checks: [String] = ["serfHealth"]
+            checks: [String] = ["serfHealth"],
+            filePath: String = #filePath,
+            line: Int = #line
         ) async throws -> String {
-            let body: JSONMembers = [
-                "Name": name,
-                "Node": node,
-                "TTL": ttl,
-                "Behavior": behavior.rawValue,
-                "LockDelay": lockDelay,
-                "NodeChecks": checks,
-            ]
-            return try await transport.request("PUT", "/v1/session/create", body.document)["ID"].string()
+            try await called(at: filePath, line) {
+                let body: JSONMembers = [
+                    "Name": name,
+                    "Node": node,
+                    "TTL": ttl,
+                    "Behavior": behavior.rawValue,
+                    "LockDelay": lockDelay,
+                    "NodeChecks": checks,
+                ]
+                return try await transport.request("PUT", "/v1/session/create", body.document)["ID"].string()
+            }
         }
 
         /// Restarts a session's TTL.
         ///
         /// - Throws: Consul's error with the status 404 if the session has ended.
-        public func renew(_ id: String) async throws {
-            _ = try await Session(transport.request("PUT", target("renew", id)).single())
+        public func renew(_ id: String, filePath: String = #filePath, line: Int = #line) async throws {
+            try await called(at: filePath, line) {
+                _ = try await Session(transport.request("PUT", target("renew", id)).single())
+            }
         }
 
         /// Ends a session, which releases or deletes its keys. Does nothing if it has already ended.
-        public func destroy(_ id: String) async throws {
-            try await transport.request("PUT", target("destroy", id)).requireTrue()
+        public func destroy(_ id: String, filePath: String = #filePath, line: Int = #line) async throws {
+            try await called(at: filePath, line) {
+                try await transport.request("PUT", target("destroy", id)).requireTrue()
+            }
         }
 
         /// Returns a session, or nil if it does not exist.
-        public func info(_ id: String) async throws -> Session? {
-            let list = try await transport.list(target("info", id)) { store, authorizer, _ in
-                store.sessions[id]?.isVisible(to: authorizer) == false
+        public func info(_ id: String, filePath: String = #filePath, line: Int = #line) async throws -> Session? {
+            try await called(at: filePath, line) {
+                let list = try await transport.list(target("info", id)) { store, authorizer, _ in
+                    store.sessions[id]?.isVisible(to: authorizer) == false
+                }
+                return try list.elements().isEmpty ? nil : Session(list.single())
             }
-            return try list.elements().isEmpty ? nil : Session(list.single())
         }
 
         /// Returns all sessions of the datacenter.
-        public func list() async throws -> [Session] {
-            let list = try await transport.list("/v1/session/list") { store, authorizer, watch in
-                authorizer.visible(store.sessions.list(watch: &watch)).isFiltered
+        public func list(filePath: String = #filePath, line: Int = #line) async throws -> [Session] {
+            try await called(at: filePath, line) {
+                let list = try await transport.list("/v1/session/list") { store, authorizer, watch in
+                    authorizer.visible(store.sessions.list(watch: &watch)).isFiltered
+                }
+                return try list.elements().map(Session.init)
             }
-            return try list.elements().map(Session.init)
         }
 
         private func target(_ verb: String, _ id: String) -> String {

@@ -11,20 +11,27 @@ extension FakeConsul.KV {
     /// - Throws: ``FakeConsulError`` with the status 409 and Consul's reasons if an operation fails. In that case,
     ///   nothing changes. The status is 403 if ACLs hide a result.
     @discardableResult
-    public func transaction(_ operations: [Operation]) async throws -> [Pair] {
-        let body = JSONValue.array(operations.map { .object([("KV", $0.json)]) })
-        let response = try await transport.request("PUT", "/v1/txn?consistent", body)
-        let pairs = try response.optional("Results")?.elements().map { try Pair($0["KV"]) } ?? []
+    public func transaction(
+        _ operations: [Operation],
+        filePath: String = #filePath,
+        line: Int = #line
+    ) async throws -> [Pair] {
+        try await called(at: filePath, line) {
+            let body = JSONValue.array(operations.map { .object([("KV", $0.json)]) })
+            let response = try await transport.request("PUT", "/v1/txn?consistent", body)
+            let pairs = try response.optional("Results")?.elements().map { try Pair($0["KV"]) } ?? []
 
-        guard pairs.count == operations.count(where: { !$0.verb.hasPrefix("delete") }) else {
-            let reason =
-                "Permission denied: ACLs hide results of /v1/txn; use withToken with a token that may read them"
-            throw FakeConsulError(.errorResponse, reason, status: 403)
+            guard pairs.count == operations.count(where: { !$0.verb.hasPrefix("delete") }) else {
+                let reason =
+                    "Permission denied: ACLs hide results of /v1/txn; use withToken with a token that may read them"
+                throw FakeConsulError(.errorResponse, reason, status: 403)
+            }
+            return pairs
         }
-        return pairs
     }
 
-    /// A step of a transaction. For other verbs, send `PUT /v1/txn` with ``ConsulAPI/call(_:_:json:headers:)``.
+    /// A step of a transaction. For other verbs, send `PUT /v1/txn` with
+    /// ``ConsulAPI/call(_:_:json:headers:filePath:line:)``.
     public struct Operation: Hashable, Sendable {
         fileprivate let verb: String
         private let key: String

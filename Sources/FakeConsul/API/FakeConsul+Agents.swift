@@ -86,7 +86,7 @@ extension FakeConsul {
         } else if agent.address.isEmpty, missingPort({ $0 == nil }) {
             let message = "\(agent.name) has no port: use its transport, or call listen(at: \"\(agent.name)\")"
             missingPort { $0 = message }
-            Self.warn(message)
+            warn(message)
         }
     }
 

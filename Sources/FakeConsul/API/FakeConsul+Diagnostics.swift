@@ -5,9 +5,21 @@ extension FakeConsul {
     private static let maxNotesOfEachKind = 3
 
     func printDiagnostics() {
-        guard !hasSimulated, hasTurn, hasTestFailed else { return }
+        guard !hasSimulated, hasTurn else { return }
+        guard hasTestFailed else { return warnIfClockIsUnused() }
 
-        diagnostics.map { print("\(testName) failed, with \(schedule { $0.assignment }).\n" + $0) }
+        let seed = hasShownSeed { $0 } ? "" : ", with " + schedule { $0.assignment }
+        diagnostics.map { print("\(testName) failed\(seed).\n" + $0) }
+    }
+
+    /// A test that has forgotten to pass on its manual clock can pass, because its client does next to nothing.
+    private func warnIfClockIsUnused() {
+        guard host.clock.isManual, host.world.journalReader.skippedTimeGap(in: .all) != nil else { return }
+
+        warn(
+            "the manual clock has skipped time, but no code has taken consul.clock, so a client with timers has missed "
+                + "that time. Pass consul.clock to your client. If it has no timers, use the default clock"
+        )
     }
 
     /// The last requests and the faults, followed by the likely causes of a failure; nil if nothing has happened.
@@ -34,8 +46,7 @@ extension FakeConsul {
         }
 
         let clockNotes = host.clock.virtual.isPaused ? waits.map(StalledRequests.note) : []
-        let pauses = world.cluster.journal.pauses
-        let skips = (pauses.skippedPause() ?? pauses.skippedAfterWakeUp).map { [$0] } ?? []
+        let skips = world.journalReader.skippedTimeGap(in: .all).map { [$0] } ?? []
         return [denials, clockNotes, skips].flatMap { $0.unique.prefix(Self.maxNotesOfEachKind) }
     }
 }

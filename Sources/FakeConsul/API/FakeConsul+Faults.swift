@@ -7,57 +7,56 @@ extension FakeConsul {
     /// let crash = try await consul.inject(.crash(.leader), for: .seconds(30))
     /// await crash.undo()                                    // ends it earlier
     /// try await consul.inject(.fail(.indexGoesBack))
+    /// try await consul.inject(.wire(.get("/v1/kv/*"), .reset(), probability: 0.1))
     /// ```
     ///
     /// - Parameters:
     ///   - fault: the fault.
     ///   - lifetime: the virtual time after which the fault ends. If nil, it lasts until you undo it.
-    ///   - allowsInconclusive: true to let the test pass even if the fault touches nothing.
+    ///   - allowsInconclusive: true to let the test pass even if the fault touches nothing, or if the test has no
+    ///     client.
+    ///   - filePath: the caller's file, for the error.
+    ///   - line: the caller's line.
     /// - Throws: ``FakeConsulError`` if the fault cannot be applied. In that case, nothing changes. After scaling, also
     ///   throws ``FakeConsulError/Code/startFailed`` if an instance can't listen. That instance is dead.
     @discardableResult
     public func inject(
         _ fault: Fault,
         for lifetime: Duration? = nil,
-        allowsInconclusive: Bool = false
+        allowsInconclusive: Bool = false,
+        filePath: String = #filePath,
+        line: Int = #line
     ) throws(FakeConsulError) -> FaultHandle {
+        let state: FaultState
+        do throws(FakeConsulError) {
+            state = try start(Injection(fault, lifetime: lifetime))
+        } catch {
+            throw error.called(at: filePath, line)
+        }
+
+        if !allowsInconclusive {
+            world.requiredFaults.insert(state.id)
+        }
+        return FaultHandle(
+            id: state.id,
+            agents: state.agents,
+            needsEvidence: state.needsEvidence,
+            consul: self,
+            resetCount: host.resetCount
+        )
+    }
+
+    private func start(_ injection: Injection) throws(FakeConsulError) -> FaultState {
         termBeforeFault = leaderTerm ?? termBeforeFault
-        let state = try runningHost().perform(.inject(Injection(fault, lifetime: lifetime))).faults[0]
-        if case .scale(let name, _, _) = fault {
+        let state = try runningHost().perform(.inject(injection)).faults[0]
+        if case .scale(let name, _, _) = injection.fault {
             for instance in world.cluster.members(of: try world.cluster.group(named: name)) where instance.exists {
                 if let error = instance.listenError {
                     throw FakeConsulError(.startFailed, "instance \(instance.name) failed to listen: \(error)")
                 }
             }
         }
-
-        if state.needsEvidence, !allowsInconclusive {
-            world.requiredFaults.insert(state.id)
-        }
-        return FaultHandle(id: state.id, agents: state.agents, consul: self, resetCount: host.resetCount)
-    }
-
-    /// Adds a wire rule, which delays, modifies or breaks client requests. It is tried after the existing rules.
-    ///
-    /// ```swift
-    /// try await consul.inject(WireRule(.get("/v1/kv/*"), .reset(), probability: 0.1))
-    /// ```
-    ///
-    /// Delays use virtual time: with a manual clock, a delayed response waits for `advance(by:)`. Undoing the rule
-    /// resets the connections that it blocks with `.hang`; delayed responses are still sent.
-    ///
-    /// - Parameters:
-    ///   - rule: the rule.
-    ///   - lifetime: the virtual time after which the rule ends. If nil, it lasts until you undo it.
-    ///   - allowsInconclusive: true to let the test pass even if the fault touches nothing.
-    /// - Throws: ``FakeConsulError`` if the rule is invalid, or the lifetime is not positive.
-    @discardableResult
-    public func inject(
-        _ rule: WireRule,
-        for lifetime: Duration? = nil,
-        allowsInconclusive: Bool = false
-    ) throws(FakeConsulError) -> FaultHandle {
-        try inject(.wire(rule), for: lifetime, allowsInconclusive: allowsInconclusive)
+        return state
     }
 
     /// Injects a fault while `body` runs, and undoes it afterwards, even if `body` throws.
@@ -67,39 +66,29 @@ extension FakeConsul {
     public func withFault<Result>(
         _ fault: Fault,
         allowsInconclusive: Bool = false,
+        filePath: String = #filePath,
+        line: Int = #line,
         isolation: isolated (any Actor)? = #isolation,
         _ body: () async throws -> Result
     ) async throws -> Result {
-        let (handle, needsEvidence) = try await injectForScope(fault, allowsInconclusive: allowsInconclusive)
+        let handle = try await inject(fault, allowsInconclusive: allowsInconclusive, filePath: filePath, line: line)
+        // Any other fault only needs a client by the end of the test.
+        let needsEvidence = await run { consul in
+            handle.needsEvidence && consul.loop.simulation == nil
+                && consul.world.requiredFaults.remove(handle.id) != nil
+        }
         let result = try await withCleanup(handle.undo, body)
         guard needsEvidence else { return result }
 
         let state = await handle.state
-        state?.warning.map(Self.warn)
+        state?.warning.map(warn)
         if let verdict = state == nil
             ? .inconclusive("a reset has discarded the counts of \(handle.id)") : state?.verdict, !verdict.isPass
         {
-            throw FakeConsulError(.inconclusive, "\(verdict). To accept that, pass allowsInconclusive: true.")
+            let reason = "\(verdict). To accept that, pass allowsInconclusive: true."
+            throw FakeConsulError(.inconclusive, reason).called(at: filePath, line)
         }
         return result
-    }
-
-    private func injectForScope(_ fault: Fault, allowsInconclusive: Bool) throws -> (FaultHandle, needsEvidence: Bool) {
-        let handle = try inject(fault, allowsInconclusive: allowsInconclusive)
-        return (handle, loop.simulation == nil && world.requiredFaults.remove(handle.id) != nil)
-    }
-
-    /// Adds a wire rule while `body` runs, and removes it afterwards, even if `body` throws.
-    ///
-    /// - Throws: ``FakeConsulError`` with the code `inconclusive` if the fault is known to have touched nothing,
-    ///   unless `allowsInconclusive` is true. Inside `simulate`, the run becomes inconclusive instead.
-    public func withFault<Result>(
-        _ rule: WireRule,
-        allowsInconclusive: Bool = false,
-        isolation: isolated (any Actor)? = #isolation,
-        _ body: () async throws -> Result
-    ) async throws -> Result {
-        try await withFault(Fault.wire(rule), allowsInconclusive: allowsInconclusive, isolation: isolation, body)
     }
 
     /// Undoes all faults, failure modes and wire rules.
@@ -134,6 +123,8 @@ public struct FaultHandle: Sendable {
     package let id: FaultID
     /// The names of the agents and service instances that the fault has selected. Empty for a rule that names none.
     public let agents: [String]
+    /// True if the fault is meant to affect the requests that are sent while it lasts.
+    let needsEvidence: Bool
     let consul: FakeConsul
     /// After a reset, the same ID belongs to another fault.
     let resetCount: Int

@@ -15,11 +15,12 @@ extension FakeConsul {
     /// Requests of the typed helpers, such as `kv.put`, don't count. To pass an expectation of 0, a client must have
     /// sent some other request, possibly before the journal was cleared.
     ///
-    /// A client with real timers misses the time that an advance skips, and it can't be told from a finished
-    /// client. Pass `allowsSkippedTime: true` if your client had finished, and so would not have sent anything.
+    /// If no code has taken ``clock``, all timers are real, so the clients miss the time that an advance skips. Pass
+    /// `allowsSkippedTime: true` if your client would not have sent anything in that time.
     ///
-    /// - Throws: ``FakeConsulError`` with the code `verificationFailed`, or `inconclusive` if no request matches, the
-    ///   journal has dropped requests, or a client may have missed time that could change the result.
+    /// - Throws: ``FakeConsulError`` with the code `verificationFailed`, or `inconclusive` if no request matches, or if
+    ///   missing requests could change the result. Requests may be missing after skipped time, after the client's port
+    ///   was closed, or because the journal has dropped them.
     public func verify(
         _ match: RequestMatch,
         _ expectation: JournalExpectation,
@@ -27,19 +28,21 @@ extension FakeConsul {
         since: VirtualInstant? = nil,
         until: VirtualInstant? = nil,
         allowsSkippedTime: Bool = false,
-        fileID: String = #fileID,
         filePath: String = #filePath,
         line: Int = #line
     ) throws(FakeConsulError) {
         let filter = JournalMatch(match, statuses: statuses, since: since, until: until)
         let result = check(filter, expectation, countsSkippedTime: !allowsSkippedTime)
-        guard !result.isPass else { return result.warning.map(Self.warn) ?? () }
+        guard !result.isPass else { return }
 
-        let code: FakeConsulError.Code = result.verdict.isFailure ? .verificationFailed : .inconclusive
         let advice = result.lacksOnlySkippedTime ? ". If no real timer was running, pass allowsSkippedTime: true" : ""
         let reason =
             "\(match.summary): \(result.verdict.reason)\(advice)" + world.journalReader.nearestRequests(to: match)
-        throw FakeConsulError(code, reason).located(at: .init(fileID: fileID, filePath: filePath, line: line))
+        let error =
+            result.verdict.isFailure
+            ? FakeConsulError(.verificationFailed, reason)
+            : FakeConsulError(.inconclusive, Verdict.inconclusive(reason).description)
+        throw error.located(at: .init(filePath: filePath, line: line))
     }
 
     func check(
@@ -49,9 +52,6 @@ extension FakeConsul {
     ) -> JournalVerdict {
         if host.clock.virtual.isPaused, !world.cluster.faults.isPartOfRun {
             world.cluster.journal.recordPausedClock()
-        }
-        if !isSimulating {
-            host.clock.reportClockUse()
         }
         var check = JournalCheck(match, expectation)
         check.countsSkippedTime = countsSkippedTime
@@ -94,21 +94,18 @@ extension FakeConsul {
         /// - Throws: ``FakeConsulError`` with the nearest requests if there is none, or more than one.
         public func only(
             _ match: RequestMatch,
-            fileID: String = #fileID,
             filePath: String = #filePath,
             line: Int = #line
         ) async throws -> JournalEntry {
             try await consul.run { consul in
-                try consul.verify(
-                    match,
-                    .exactly(1),
-                    allowsSkippedTime: true,
-                    fileID: fileID,
-                    filePath: filePath,
-                    line: line
-                )
-                let journal = consul.host.world.cluster.journal
-                return consul.entries(JournalMatch(match)).filter { journal.record($0.number)?.isUnderTest == true }[0]
+                let journal = consul.world.cluster.journal
+                let found = consul.entries(JournalMatch(match)).filter {
+                    journal.record($0.number)?.isUnderTest == true
+                }
+                if found.count != 1 {
+                    try consul.verify(match, .exactly(1), allowsSkippedTime: true, filePath: filePath, line: line)
+                }
+                return found[0]
             }
         }
 

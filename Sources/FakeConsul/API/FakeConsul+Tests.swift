@@ -18,8 +18,8 @@
 ///   - isolation: the actor that `body` runs on.
 ///   - body: the test.
 /// - Returns: the result of `body`.
-/// - Throws: ``FakeConsulError`` if the simulation cannot start, or with the code `inconclusive` if a fault that acts
-///   on requests has affected none; or any error that `body` throws.
+/// - Throws: ``FakeConsulError`` if the simulation cannot start, or with the code `inconclusive` if a fault is known to
+///   have affected no client; or any error that `body` throws.
 @_disfavoredOverload
 public func withFakeConsul<Result>(
     _ options: FakeConsul.Options = FakeConsul.Options(),
@@ -63,7 +63,7 @@ package func runTest<Result>(
 }
 
 /// Runs `body` and then `cleanup`, even if `body` throws.
-func withCleanup<Result>(
+package func withCleanup<Result>(
     _ cleanup: () async -> Void,
     isolation: isolated (any Actor)? = #isolation,
     _ body: () async throws -> Result
@@ -98,15 +98,58 @@ extension FakeConsul {
         }
         guard let (gaps, warnings) = (try? runningHost())?.world.takeFaultEvidence(), !hasTestFailed else { return }
 
-        warnings.forEach(Self.warn)
+        warnings.forEach(warn)
         guard let gap = gaps.first else { return }
 
         let advice = "To accept that, inject it with allowsInconclusive: true."
         throw FakeConsulError(.inconclusive, "\(Verdict.inconclusive(gap)). \(advice)")
     }
 
-    static func warn(_ warning: String) {
-        print("FakeConsul warning: " + warning)
+    /// The warnings that this process has printed. The cases and the seeds of a test would repeat them.
+    private static let printedWarnings = Locked<Set<String>>([])
+
+    nonisolated func warn(_ warning: String) {
+        warnings { $0.append(warning) }
+        let line = "FakeConsul warning\(testName.isEmpty ? "" : " in " + testName): \(warning)"
+        if Self.printedWarnings({ $0.insert(line).inserted }) {
+            print(line)
+        }
+    }
+
+    /// Prepares a shared simulation for its next test, which only sees its own requests.
+    package func beginSharedTest(_ name: TestName) async throws {
+        let isFirst = sharingTest { exchange(&$0, with: name) } == nil
+        let deadline = now + Self.maxRecoveryTime
+        while !isFirst, !hasRecovered {
+            guard now < deadline else {
+                throw FakeConsulError(
+                    .timedOut,
+                    "the shared cluster has not recovered from the faults of an earlier test (\(summary)): give that "
+                        + "test its own cluster"
+                )
+            }
+            try await advance(.by(.seconds(2)), .keep, limit: nil)
+        }
+        try runningHost().perform(.clearJournal)
+    }
+
+    private static let maxRecoveryTime = Duration.seconds(600)
+
+    /// True if the cluster works, and can survive the next crash. A server that was down returns without its vote.
+    private var hasRecovered: Bool {
+        cluster.agents.allSatisfy { !$0.isServer || $0.isVoter && host.hasReadyLeader(in: $0.datacenter) }
+    }
+
+    /// Reports on that test, and undoes its faults.
+    package func endSharedTest() {
+        printDiagnostics()
+        let hasFailed = self.hasFailed { exchange(&$0, with: false) }
+        hasEarlierFailure { $0 = $0 || hasFailed }
+        hasShownSeed { $0 = false }
+
+        host.world.requiredFaults = []
+        _ = try? runningHost().perform(.heal)
+        _ = try? runningHost().perform(.clearJournal)
     }
 
     /// True if the test has been marked as failed.
@@ -118,6 +161,7 @@ extension FakeConsul {
     ///   recording.
     package nonisolated func markTestFailed() -> String {
         hasFailed { $0 = true }
+        hasShownSeed { $0 = true }
         var message = "FakeConsul ran with " + schedule { $0.assignment }
         if let run = test.seedRun, !run.hasPorts, !run.hasSimulated {
             message += ", and without ports, because the first seed called simulate"
@@ -125,7 +169,7 @@ extension FakeConsul {
         return replayCommand.map { message + "; replay with: " + $0 } ?? message
     }
 
-    package nonisolated var testName: String { test.name?.function ?? "" }
+    package nonisolated var testName: String { (sharingTest { $0 } ?? test.name)?.function ?? "" }
 
     /// The line to print for a test without a range of seeds; nil if it has failed, or has not called `simulate`.
     package nonisolated var summaryIfPassed: String? {
@@ -173,7 +217,7 @@ extension FakeConsul {
 
     /// Removes the recording of a finished test, unless the test has failed.
     package nonisolated func removeRecordingIfPassed() {
-        if !hasTestFailed {
+        if !hasTestFailed, !hasEarlierFailure({ $0 }) {
             removeRecording()
         }
     }

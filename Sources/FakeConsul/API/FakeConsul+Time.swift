@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 
 extension FakeConsul {
-    /// The virtual time.
-    public var now: VirtualInstant { host.now }
+    /// The virtual time. Read it for your test's own timestamps, because taking ``clock`` means that your code uses it.
+    public nonisolated var now: VirtualInstant { ownClock.now }
 
     /// Lets the clock run, or stops it so that only the test moves it.
     ///
@@ -35,15 +35,75 @@ extension FakeConsul {
     /// - Parameters:
     ///   - duration: how far to advance. A negative duration does nothing.
     ///   - heartbeats: the sessions and TTL checks to renew on behalf of their clients while the clock advances.
+    ///   - filePath: the caller's file, for the error.
+    ///   - line: the caller's line.
     /// - Throws: ``FakeConsulError`` if `heartbeats` excludes an unknown client, or inside `simulate`. In both cases,
     ///   the clock does not move. The code is `timedOut` if a thread stays busy for a minute, or a client repeats a
-    ///   request 10,000 times without waiting. If the task is cancelled or the simulation stops, the advance ends
-    ///   early.
-    public func advance(by duration: Duration, heartbeats: Heartbeats = .lapse) async throws {
-        _ = try hostOutsideSimulation("advance")
-        if duration > .zero {
-            try await awaitNewClients()
-            try await advance(.by(duration), heartbeats, limit: nil)
+    ///   request in a loop without waiting. If the task is cancelled or the simulation stops, the advance ends early.
+    public func advance(
+        by duration: Duration,
+        heartbeats: Heartbeats = .lapse,
+        filePath: String = #filePath,
+        line: Int = #line
+    ) async throws {
+        try await called(at: filePath, line) {
+            _ = try hostOutsideSimulation("advance")
+            if duration > .zero {
+                try await awaitNewClients()
+                try await advance(.by(duration), heartbeats, limit: nil)
+            }
+        }
+    }
+
+    /// Advances the clock, and throws as soon as a condition is false.
+    ///
+    /// ```swift
+    /// try await consul.advance(by: .seconds(600), always: "the check passes") {
+    ///     try await consul.health.checks().allSatisfy { $0.status == .passing }
+    /// }
+    /// ```
+    ///
+    /// The condition is checked at the start, after each event and at least every virtual second, once the clients have
+    /// finished reacting.
+    ///
+    /// - Parameters:
+    ///   - duration: how far to advance.
+    ///   - description: describes the condition in the error message.
+    ///   - filePath: the caller's file, for the error.
+    ///   - line: the caller's line.
+    ///   - isolation: the actor that `condition` runs on.
+    ///   - condition: the condition.
+    /// - Throws: ``FakeConsulError`` with the code `verificationFailed`, and the clock then stays at the time of the
+    ///   violation; any error of `condition`; or an error of the plain `advance`.
+    public func advance(
+        by duration: Duration,
+        always description: String,
+        filePath: String = #filePath,
+        line: Int = #line,
+        isolation: isolated (any Actor)? = #isolation,
+        _ condition: () async throws -> Bool
+    ) async throws {
+        let start = now
+        var limit = start
+        repeat {
+            try await step(upTo: limit, filePath: filePath, line: line)
+            guard try await condition() else {
+                let time = GoDuration.format(.milliseconds((now - start).milliseconds))
+                let reason = "\(GoQuote.quote(description)) was false after \(time) of \(GoDuration.format(duration))"
+                throw FakeConsulError(.verificationFailed, reason).called(at: filePath, line)
+            }
+            limit = min(start + duration, now + .seconds(1))
+        } while now < start + duration
+    }
+
+    /// Advances the clock to the next event, but no further than the limit.
+    private func step(upTo limit: Instant, filePath: String, line: Int) async throws {
+        try await called(at: filePath, line) {
+            _ = try hostOutsideSimulation("advance")
+            if limit <= now {
+                try await awaitNewClients()
+            }
+            try await advance(.nextEvent(limit: limit), .lapse, limit: World.maxEventsPerAdvance)
         }
     }
 
@@ -73,15 +133,21 @@ extension FakeConsul {
     /// - Returns: the virtual time of the event.
     /// - Throws: ``FakeConsulError`` if there is no next event, or inside `simulate`.
     @discardableResult
-    public func advanceToNextEvent(heartbeats: Heartbeats = .lapse) async throws -> VirtualInstant {
-        let host = try hostOutsideSimulation("advanceToNextEvent")
-        // A client that is just starting may schedule the next event.
-        try await awaitNewClients()
-        try await advance(.nextEvent(limit: now), .lapse, limit: nil)
-        guard let next = host.nextEvent else { throw FakeConsulError.noNextEvent }
+    public func advanceToNextEvent(
+        heartbeats: Heartbeats = .lapse,
+        filePath: String = #filePath,
+        line: Int = #line
+    ) async throws -> VirtualInstant {
+        try await called(at: filePath, line) {
+            let host = try hostOutsideSimulation("advanceToNextEvent")
+            // A client that is just starting may schedule the next event.
+            try await awaitNewClients()
+            try await advance(.nextEvent(limit: now), .lapse, limit: nil)
+            guard let next = host.nextEvent else { throw FakeConsulError.noNextEvent }
 
-        try await advance(.nextEvent(limit: next), heartbeats, limit: World.maxEventsPerAdvance)
-        return now
+            try await advance(.nextEvent(limit: next), heartbeats, limit: World.maxEventsPerAdvance)
+            return now
+        }
     }
 
     func advance(_ goal: ClockController.Goal, _ heartbeats: Heartbeats, limit: Int?) async throws {
@@ -150,8 +216,11 @@ extension FakeConsul {
     /// Task { try await worker.run(clock: consul.clock) }  // renews its session every 5 seconds
     /// try await consul.advance(by: .seconds(60))          // it wakes up 12 times, and keeps its lock
     /// ```
+    ///
+    /// Once any code has taken this clock, all clients of the test are trusted to use it for all of their timers.
     public nonisolated var clock: Clock {
-        Clock(loop: loop, time: time, reference: ClientPresence.ClockReference(presence))
+        presence.recordClockTaken()
+        return ownClock
     }
 
     nonisolated var ownClock: Clock { Clock(loop: loop, time: time) }
@@ -164,21 +233,21 @@ extension FakeConsul {
     /// all the work that a woken task causes, also in other tasks and threads. So a timeout on this clock only expires
     /// if its request needs that much virtual time.
     ///
-    /// Holding the clock does not keep the simulation running.
+    /// Holding the clock does not keep the simulation running. A sleep that begins after the simulation has stopped
+    /// takes its duration in real time, and then throws.
     public struct Clock: _Concurrency.Clock {
         let loop: EventLoop
         let time: Locked<VirtualClock>
-        var reference: ClientPresence.ClockReference?
 
         /// The virtual time.
         public var now: VirtualInstant {
             if let run = loop.simulation, !loop.isCurrent {
                 run.recordEscape("read the clock", at: nil)
             }
-            let now = virtualTime
-            reference?.recordUse(at: now)
-            return now
+            return virtualTime
         }
+
+        private static let maxRealSleep = Duration.seconds(365 * 86_400)
 
         private var virtualTime: VirtualInstant { time { $0 }.time(at: loop.clock.now) }
 
@@ -206,7 +275,6 @@ extension FakeConsul {
 
         private func sleep(until deadline: VirtualInstant, at callSite: CallSite?) async throws {
             let duration = deadline - virtualTime
-            reference?.recordUse(at: virtualTime)
             do {
                 try await loop.suspend(for: "a sleep of \(GoDuration.format(duration))", at: callSite) { host, resume in
                     let id =
@@ -221,6 +289,8 @@ extension FakeConsul {
                     return { id.map(host.clock.cancel) }
                 }
             } catch let error as FakeConsulError where error.code == .stopped {
+                // A loop that ignores the error would otherwise spin, and hold up the clocks of all later tests.
+                try await Task.sleep(for: min(duration, Self.maxRealSleep))
                 throw CancellationError()
             }
         }

@@ -16,23 +16,22 @@ extension FakeConsul {
     ///   - condition: the condition.
     ///   - limit: the timeout, in virtual time. A client that may use real timers gets as much real time. The default
     ///     covers an election, which takes about 10 seconds with Consul's default timing.
-    ///   - fileID: the caller's file, for the error.
-    ///   - filePath: the path of that file.
+    ///   - filePath: the caller's file, for the error.
     ///   - line: the caller's line.
     /// - Throws: ``FakeConsulError`` with the code `timedOut` and the state that was found instead, or
     ///   `CancellationError`.
     public func wait(
         for condition: Condition,
         within limit: Duration = .seconds(30),
-        fileID: String = #fileID,
         filePath: String = #filePath,
         line: Int = #line
     ) async throws {
         guard condition.minimum > 0 else {
             throw FakeConsulError("at least \(condition.minimum) is always true; to wait for none, use wait(until:)")
         }
-        try await wait(within: limit, cause: condition.cause, at: .init(fileID: fileID, filePath: filePath, line: line))
-        { condition.unmet(self) }
+        try await wait(within: limit, cause: condition.cause, at: .init(filePath: filePath, line: line)) {
+            condition.unmet(self)
+        }
 
         // The client first reacts to its response, so that the test's next step isn't taken for that reaction.
         if condition.awaitsRequest, loop.simulation == nil, host.clock.virtual.isPaused {
@@ -51,21 +50,19 @@ extension FakeConsul {
     /// - Parameters:
     ///   - description: describes the condition in the error message.
     ///   - limit: the timeout, in virtual time.
-    ///   - fileID: the caller's file, for the error.
-    ///   - filePath: the path of that file.
+    ///   - filePath: the caller's file, for the error.
     ///   - line: the caller's line.
     ///   - isolation: the actor that `condition` runs on.
     ///   - condition: the condition.
     public func wait(
         until description: String? = nil,
         within limit: Duration = .seconds(30),
-        fileID: String = #fileID,
         filePath: String = #filePath,
         line: Int = #line,
         isolation: isolated (any Actor)? = #isolation,
         _ condition: () async throws -> Bool
     ) async throws {
-        try await wait(within: limit, cause: .either, at: .init(fileID: fileID, filePath: filePath, line: line)) {
+        try await wait(within: limit, cause: .either, at: .init(filePath: filePath, line: line)) {
             var problems: [String] = []
             do {
                 if try await withAutoAdvance(condition) {
@@ -73,7 +70,7 @@ extension FakeConsul {
                 }
             } catch {
                 try Task.checkCancellation()
-                problems.append("it threw \(error)")
+                problems.append("it threw \((error as? FakeConsulError)?.located(at: nil) ?? error)")
             }
 
             let name = description.map { "\"\($0)\"" } ?? "the condition"
@@ -98,7 +95,7 @@ extension FakeConsul {
         isolation: isolated (any Actor)? = #isolation,
         _ unmet: () async throws -> UnmetCondition?
     ) async throws {
-        var wait = await Wait(cause: cause, start: now, realStart: loop.clock.now, limit: limit)
+        var wait = Wait(cause: cause, start: now, realStart: loop.clock.now, limit: limit)
         let simulation = loop.simulation
         try simulation?.checkCurrentTask(waitingFor: "a condition", at: nil)
         if simulation == nil, cause != .clients, time({ $0.isPaused }) {
@@ -192,7 +189,8 @@ extension FakeConsul {
 
         if host.clock.virtual.isPaused, hasTimeLeft || wait.cause != .clients && !wait.areClientsIdle {
             let mayContinueSoon =
-                wait.cause == .either && clients.pauses.hasPausingClient && waited < Self.maxReactionTime
+                wait.cause == .either && clients.mayUseRealTimers && clients.journal.exposure.total.requests > 0
+                && waited < Self.maxReactionTime
                 && realNow - max(clients.lastTraffic, wait.realStart) < Self.minSilence
             guard wait.areClientsIdle, mayContinueSoon else {
                 try await takeStep(&wait)

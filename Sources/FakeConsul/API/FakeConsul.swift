@@ -79,6 +79,14 @@ public actor FakeConsul {
     nonisolated let recording: String
     /// True if the test that uses the simulation has failed.
     nonisolated let hasFailed = Locked(false)
+    /// True if the report of that failure has the seed.
+    nonisolated let hasShownSeed = Locked(false)
+    /// True if an earlier test that shared the simulation has failed.
+    nonisolated let hasEarlierFailure = Locked(false)
+    /// The test that uses a shared simulation at the moment.
+    nonisolated let sharingTest = Locked<TestName?>(nil)
+    /// The warnings about the test so far.
+    package nonisolated let warnings = Locked<[String]>([])
     /// The summary of a run of `simulate` that has passed, unless it is part of a range of seeds.
     nonisolated let runSummary = Locked<String?>(nil)
 
@@ -303,9 +311,11 @@ public actor FakeConsul {
     /// endpoints until its cache expires, by default for 30 seconds.
     ///
     /// - Throws: ``FakeConsulError`` with the status 403 if there is no such token.
-    public func revoke(_ token: String) async throws {
-        let accessor = try await withToken(token).request("GET", "/v1/acl/token/self")["AccessorID"].string()
-        try await transport.request("DELETE", "/v1/acl/token/" + accessor).requireTrue()
+    public func revoke(_ token: String, filePath: String = #filePath, line: Int = #line) async throws {
+        try await called(at: filePath, line) {
+            let accessor = try await withToken(token).request("GET", "/v1/acl/token/self")["AccessorID"].string()
+            try await transport.request("DELETE", "/v1/acl/token/" + accessor).requireTrue()
+        }
     }
 
     /// Returns the host for a call that changes the simulation.

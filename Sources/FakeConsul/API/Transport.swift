@@ -161,13 +161,17 @@ extension ConsulAPI {
         _ method: String,
         _ target: String,
         json: String = "",
-        headers: [String: String] = [:]
+        headers: [String: String] = [:],
+        filePath: String = #filePath,
+        line: Int = #line
     ) async throws -> ConsulResponse {
-        try await transport.perform(method, target, headers: headers, body: Array(json.utf8))
+        try await called(at: filePath, line) {
+            try await transport.perform(method, target, headers: headers, body: Array(json.utf8))
+        }
     }
 
     /// Sends a request as the code under test, and waits for as long as the response takes. To give up earlier, cancel
-    /// the task. For your test's setup, use ``call(_:_:json:headers:)``.
+    /// the task. For your test's setup, use ``call(_:_:json:headers:filePath:line:)``.
     ///
     /// - Parameters:
     ///   - method: the HTTP method, such as `GET`.

@@ -85,11 +85,11 @@ extension World {
             result.faults = [try inject(injection, playing: schedule)]
         case .undo(let id):
             if let fault = cluster.faults[id], !fault.isPart {
-                result.faults = [cluster.state(of: fault)]
+                result.faults = [notingLackOfClient(in: cluster.state(of: fault))]
                 end(id)
             }
         case .heal:
-            result.faults = cluster.faultStates
+            result.faults = cluster.faultStates.map(notingLackOfClient)
             for state in result.faults {
                 keepFinalCounts(of: state)
             }
@@ -255,15 +255,28 @@ extension World {
         }
     }
 
-    /// Returns a fault's state. An ended fault only has a state if it needs evidence.
+    /// Returns a fault's state. An ended fault only has a state if it can still be inconclusive.
     func faultState(_ id: FaultID) -> FaultState? {
         if let fault = cluster.faults[id] {
-            return fault.isPart ? nil : cluster.state(of: fault)
+            return fault.isPart ? nil : notingLackOfClient(in: cluster.state(of: fault))
         }
 
         // A request can show the effect of a fault after that has ended.
         guard var state = endedFaults.last(where: { $0.id == id }) else { return nil }
         cluster.addExposure(to: &state)
+        return notingLackOfClient(in: state)
+    }
+
+    /// True if no client has sent a request, and no closed port can have hidden one. A run in virtual time has its own
+    /// rules for evidence.
+    private var lacksClient: Bool {
+        let journal = cluster.journal
+        return journal.exposure.total.requests == 0 && !journal.coverage.hasHadClosedPort && !journal.hasAllRefusals
+    }
+
+    private func notingLackOfClient(in state: FaultState) -> FaultState {
+        var state = state
+        state.lacksClient = lacksClient
         return state
     }
 
@@ -278,7 +291,9 @@ extension World {
 
     /// Must be called before the fault's parts end, because they hold the counts.
     private func keepFinalCounts(of state: FaultState) {
-        guard state.needsEvidence, !endedFaults.contains(where: { $0.id == state.id }) else { return }
+        guard state.needsEvidence || lacksClient && !state.id.hasOwner,
+            !endedFaults.contains(where: { $0.id == state.id })
+        else { return }
 
         endedFaults.append(state)
         if endedFaults.count > FaultTable.maxActiveFaults {

@@ -32,7 +32,13 @@ final class UserCommandRun {
     init(_ command: [String], in process: AgentProcess) {
         self.command = command
         self.process = process
-        launcher = ProgramLauncher(on: process.loop, inheritsStreams: true) { process.host.environmentForPrograms }
+        launcher = ProgramLauncher(on: process.loop, inheritsStreams: true) {
+            // A client reads CONSUL_HTTP_TOKEN by itself, so code that lacks a token would have all permissions.
+            process.host.environmentForPrograms.map { variable in
+                guard let (name, value) = variable.cut(at: "="), name == "CONSUL_HTTP_TOKEN" else { return variable }
+                return "CONSUL_SIM_MANAGEMENT_TOKEN=" + value
+            }
+        }
     }
 
     /// Returns when the command and the scenario have ended, and none of the command's processes is left.
@@ -93,7 +99,8 @@ final class UserCommandRun {
         }
         host.startCommand = { [unowned self, unowned host] command, environment in
             let readsOutput = keepsOutput || plan.readsOutput
-            return launch(with: environment, onLine: readsOutput ? command.onLine : nil) { [self] status in
+            let variables = ProgramLaunch.merge(environment, over: process.host.environmentForPrograms)
+            return launch(with: variables, onLine: readsOutput ? command.onLine : nil) { [self] status in
                 if wasOverloaded {
                     host.encounters.append(LimitEncounter(.overload, "the machine was overloaded; run it again"))
                 }

@@ -77,7 +77,7 @@ struct ConsulAPIErrorTests {
     @Test func everyHelper_throws_whenTheBodyIsMalformed() async throws {
         try await simulate { sim in
             for body in ["null", "[{\"Key\":", "[{}]", "{\"a\":1}", "7", "<html>"] {
-                try await sim.consul.withFault(WireRule(.all, .respond(status: 200, body: body))) {
+                try await sim.consul.withFault(.wire(.all, .respond(status: 200, body: body))) {
                     for call in Self.calls {
                         let code = await errorCode { try await call.run(sim.asClient) }
                         expectEqual(code, .invalidResponse, "\(call.name) with \(body)")
@@ -89,7 +89,7 @@ struct ConsulAPIErrorTests {
 
     @Test func unconditionalWrites_throw_whenTheResponseIsFalse() async throws {
         try await simulate { sim in
-            try await sim.consul.inject(WireRule(.all, .respond(status: 200, body: "false")))
+            try await sim.consul.inject(.wire(.all, .respond(status: 200, body: "false")))
             await expectEqual(errorCode { try await sim.asClient.kv.put("a", "b") }, .invalidResponse)
             await expectEqual(errorCode { try await sim.asClient.kv.delete("a") }, .invalidResponse)
             await expectEqual(errorCode { try await sim.asClient.kv.deleteTree("a") }, .invalidResponse)
@@ -110,7 +110,7 @@ struct ConsulAPIErrorTests {
         try await simulate { sim in
             try await sim.kv.put("a", "b")
             for action in bodies.map({ WireAction.respond(status: 200, body: $0) }) + [.truncateBody()] {
-                try await sim.consul.withFault(WireRule(.all, action)) {
+                try await sim.consul.withFault(.wire(.all, action)) {
                     await expectEqual(errorCode { try await sim.asClient.kv.get("a") }, .invalidResponse, "\(action)")
                 }
             }
@@ -186,7 +186,7 @@ struct ConsulAPIErrorTests {
     @Test func list_throws_whenAWireRuleFiltersIt() async throws {
         try await simulate { sim in
             try await sim.kv.put("a", "b")
-            try await sim.consul.inject(WireRule(.all, .aclFilter))
+            try await sim.consul.inject(.wire(.all, .aclFilter))
             await expectEqual(errorStatus { try await sim.asClient.kv.list() }, 403)
             await expectEqual(errorStatus { try await sim.asClient.catalog.nodes() }, 403)
         }
@@ -199,7 +199,7 @@ struct ConsulAPIErrorTests {
         for seed in 1...UInt64(4) {
             try await withFakeConsul(.init(servers: 3, seed: seed, clock: .manual)) { consul in
                 try await consul.register(.init("web"))
-                try await consul.inject(fault)
+                try await consul.inject(fault, allowsInconclusive: true)
                 try await consul.advance(by: .seconds(60))
 
                 try await consul.kv.put("a", "b")

@@ -103,7 +103,7 @@ struct FakeConsulAdvanceTests {
                 try await consul.inject(fault, for: .seconds(35))
             }
 
-            let start = await consul.now
+            let start = consul.now
             let client = Task { try await Self.run(shape, in: consul) }
             defer { client.cancel() }
             for _ in 0..<steps {
@@ -168,7 +168,7 @@ struct FakeConsulAdvanceTests {
         try await withFakeConsul(.init(servers: 3, seed: 1, clock: .manual)) { consul in
             try await consul.inject(.crash(["s2", "s3"]))
             try await consul.advance(by: .seconds(20))
-            let (clock, start) = await (consul.clock, consul.now)
+            let (clock, start) = (consul.clock, consul.now)
             let sleeper = Task {
                 try await clock.sleep(for: .seconds(1))
                 return clock.now - start
@@ -183,7 +183,7 @@ struct FakeConsulAdvanceTests {
     /// Like `URLSession` on Linux, the client polls for as long as its socket is writable.
     @Test(.enabled(if: TestSystem.isLinux)) func client_thatSpinsOnItsSocket_getsItsResponses() async throws {
         try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
-            try await consul.inject(WireRule(.all, .delay(.seconds(5))))
+            try await consul.inject(.wire(.all, .delay(.seconds(5))))
             let responses = Locked<[String]>([])
             nonisolated(unsafe) let client = try TestClient(port: TestClient.port(of: consul.address))
             Threads.start {
@@ -209,7 +209,7 @@ struct FakeConsulAdvanceTests {
         try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
             let notes = Locked<[String]>([])
             await consul.run { $0.host.clock.clients.printNote = { note in notes { $0.append(note) } } }
-            let (clock, start) = await (consul.clock, consul.now)
+            let (clock, start) = (consul.clock, consul.now)
 
             let server = Task {
                 let client = try TestClient(port: TestClient.port(of: consul.address))
@@ -235,7 +235,7 @@ struct FakeConsulAdvanceTests {
 
     @Test(.enabled(if: TestSystem.isLinux)) func clock_waitsForAChildProcess_thatATickHasStarted() async throws {
         try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
-            let (clock, start) = await (consul.clock, consul.now)
+            let (clock, start) = (consul.clock, consul.now)
             let ends = Locked<[Duration]>([])
             let client = Task {
                 while true {
@@ -263,7 +263,7 @@ struct FakeConsulAdvanceTests {
 
     @Test func advance_explainsALoopOfRequests() async throws {
         try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
-            try await consul.inject(WireRule(.all, .respond(status: 500)))
+            try await consul.inject(.wire(.all, .respond(status: 500)))
             let client = Task { [clock = consul.clock] in
                 try await clock.sleep(for: .seconds(1))
                 while try await consul.send("GET", "/v1/kv/a").status == 500 {}
@@ -271,7 +271,36 @@ struct FakeConsulAdvanceTests {
             defer { client.cancel() }
 
             let error = await expectError(.timedOut) { try await consul.advance(by: .seconds(10)) }
-            expect(error?.reason ?? "", contains: "has sent GET /v1/kv/a 10000 times without waiting")
+            expect(error?.reason ?? "", contains: "has sent GET /v1/kv/a 1000 times without waiting")
+        }
+    }
+
+    @Test(arguments: [1, 3], [5, 25])
+    func advance_checksAConditionAfterEachEvent(servers: Int, interval: Int) async throws {
+        try await withFakeConsul(.init(servers: servers, seed: 1, clock: .manual)) { consul in
+            let check = #"{"Name": "beat", "TTL": "24500ms", "Status": "passing"}"#
+            try await consul.call("PUT", "/v1/agent/check/register", json: check)
+            let client = Task { [clock = consul.clock] in
+                while true {
+                    try await clock.sleep(for: .seconds(interval))
+                    try await consul.send("PUT", "/v1/agent/check/pass/beat")
+                }
+            }
+            defer { client.cancel() }
+
+            let start = consul.now
+            let advance = {
+                try await consul.advance(by: .seconds(60), always: "it passes") {
+                    try await !consul.call("GET", "/v1/agent/checks").text.contains("critical")
+                }
+            }
+            if interval == 5 {
+                try await advance()
+                expect(consul.now - start, isIn: .seconds(60) ... .milliseconds(60_100))
+            } else {
+                let error = await expectError(.verificationFailed, advance)
+                expect(error?.reason ?? "", hasPrefix: #""it passes" was false after 24."#)
+            }
         }
     }
 
@@ -300,9 +329,9 @@ struct FakeConsulAdvanceTests {
             defer { isOver { $0 = true } }
             Threads.start { while !isOver({ $0 }) {} }
 
-            let start = consul.clock.now
+            let start = consul.now
             try await consul.advance(by: .seconds(10))
-            expectEqual(consul.clock.now, start + .seconds(10))
+            expectEqual(consul.now, start + .seconds(10))
             try await consul.inject(.crash(.leader))
             try await consul.wait(for: .leader)
         }

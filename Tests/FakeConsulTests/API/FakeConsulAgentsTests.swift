@@ -183,8 +183,8 @@ struct FakeConsulAgentsTests {
         )
         await expectNil(consul.leader)
 
-        let before = await consul.now
-        await expectEqual(consul.now, before)
+        let before = consul.now
+        expectEqual(consul.now, before)
 
         try await consul.advance(by: .seconds(30))
         await expectEqual(consul.leader?.name, "s1")
@@ -194,7 +194,7 @@ struct FakeConsulAgentsTests {
 
     @Test func everyAgentOfAPausedCluster_acceptsRegistrations() async throws {
         try await withFakeConsul(.init(servers: 3, clients: 1, seed: 42, clock: .manual)) { consul in
-            let before = consul.clock.now
+            let before = consul.now
             for info in consul.agents {
                 let agent = try consul.agent(info.name)
                 try await agent.register(.init("web"))
@@ -203,7 +203,7 @@ struct FakeConsulAgentsTests {
                 try await agent.deregister(service: "web")
             }
 
-            expectLessThan(consul.clock.now, before + .seconds(1))
+            expectLessThan(consul.now, before + .seconds(1))
         }
     }
 

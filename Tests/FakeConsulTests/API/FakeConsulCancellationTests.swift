@@ -47,7 +47,7 @@ struct FakeConsulCancellationTests {
 
     private func withPausedAgent(_ body: (FakeConsul) async throws -> Void) async throws {
         try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
-            try await consul.inject(.pause(.leader))
+            try await consul.inject(.pause(.leader), allowsInconclusive: true)
             try await body(consul)
         }
     }
@@ -117,9 +117,9 @@ struct FakeConsulCancellationTests {
             }
             await expectEqual(pending(in: consul), Pending())
 
-            let before = await consul.now
+            let before = consul.now
             try await consul.advance(by: .seconds(1))
-            await expectEqual(consul.now, before + .seconds(1))
+            expectEqual(consul.now, before + .seconds(1))
         }
     }
 

@@ -23,7 +23,7 @@ struct FakeConsulErrorTests {
         let consul = try await FakeConsul.start(Self.manual)
         try await consul.asClient.kv.put("a", "1")
         let fault = try await consul.inject(.pause(.leader))
-        let time = await consul.now
+        let time = consul.now
         let hash = await consul.trace.hash
         await consul.stop()
         await consul.stop()
@@ -38,7 +38,7 @@ struct FakeConsulErrorTests {
         await expectError(.stopped) { try await consul.wait(for: .healthy("web")) }
         await expectError(.stopped) { try await consul.inject(.crash(.leader)) }
         await expectError(.stopped) { try await consul.inject(.fail(.aclNotFound)) }
-        await expectError(.stopped) { try await consul.inject(WireRule(.all, .hang)) }
+        await expectError(.stopped) { try await consul.inject(.wire(.all, .hang)) }
         await expectError(.stopped) { try await consul.healAll() }
         await expectError(.stopped) { try await consul.forceElection() }
         await expectError(.stopped) { try await consul.reset() }
@@ -48,15 +48,15 @@ struct FakeConsulErrorTests {
 
         await expectEqual(consul.journal.entries().map(\.path), ["/v1/kv/a"])
         await expectEqual(consul.cluster.agents.map(\.process), [.frozen])
-        await expectEqual(consul.now, time)
+        expectEqual(consul.now, time)
         await expectEqual(consul.trace.hash, hash)
     }
 
     @Test func stoppedSimulation_keepsItsTime_whenTheClockWasRunning() async throws {
         let consul = try await FakeConsul.start(.init(clock: .running(rate: 1_000)))
         await consul.stop()
-        let time = await consul.now
-        await expectEqual(consul.now, time)
+        let time = consul.now
+        expectEqual(consul.now, time)
         expectEqual(consul.clock.now, time)
     }
 
@@ -85,7 +85,7 @@ struct FakeConsulErrorTests {
             let heals = await consul.trace.lines.filter { $0.contains(" healed ") }
             let faults = await consul.trace.lines.filter { $0.contains(" fault ") }
             let times = [faults.last, heals.last].compactMap { $0?.split(separator: " ").first.flatMap { Int($0) } }
-            await expectGreaterThan(consul.now, start + .seconds(1))
+            expectGreaterThan(consul.now, start + .seconds(1))
             try expectEqual(require(times.last) - require(times.first), 1_000_000_000)
         }
     }
@@ -95,11 +95,11 @@ struct FakeConsulErrorTests {
             let rule = WireRule(name: "same", .all, .respond(status: 503))
             let handles = [
                 try await consul.inject(.fail(.aclNotFound), for: .seconds(1)),
-                try await consul.inject(rule, for: .seconds(1)),
+                try await consul.inject(.wire(rule), for: .seconds(1)),
             ]
             try await consul.advance(by: .seconds(2))
             try await consul.inject(.fail(.aclNotFound))
-            try await consul.inject(rule)
+            try await consul.inject(.wire(rule))
 
             let count = await consul.faults.count
             for handle in handles {
@@ -110,7 +110,7 @@ struct FakeConsulErrorTests {
             try await consul.reset()
             let pause = try await consul.inject(.pause(.all))
             try await consul.reset()
-            try await consul.inject(.pause(.all))
+            try await consul.inject(.pause(.all), allowsInconclusive: true)
             await pause.undo()
             await expectEqual(consul.faults.count, 1)
         }
@@ -137,7 +137,7 @@ struct FakeConsulErrorTests {
             ]
 
             for (action, count) in cases {
-                let rule = try await consul.inject(WireRule(.all, action))
+                let rule = try await consul.inject(.wire(.all, action))
                 let error = await expectError(.connectionReset) { try await consul.send("GET", "/v1/kv/a?raw") }
                 expectEqual(error?.reason, "node1 closed the connection after \(count) bytes")
                 await expectError(.connectionReset) { try await consul.asClient.kv.get("a") }
@@ -145,12 +145,12 @@ struct FakeConsulErrorTests {
             }
 
             // The length matches the truncated body, so only the JSON is incomplete.
-            try await consul.withFault(WireRule(.all, .truncateBody(afterBytes: 3))) {
+            try await consul.withFault(.wire(.all, .truncateBody(afterBytes: 3))) {
                 try await expectEqual(consul.send("GET", "/v1/kv/a?raw").text, "a v")
             }
 
             // An HTTP client reads only as much as the header announces.
-            try await consul.inject(WireRule(.all, .wrongLength(by: -5)))
+            try await consul.inject(.wire(.all, .wrongLength(by: -5)))
             try await expectEqual(consul.send("GET", "/v1/kv/a?raw").text, "a ")
         }
     }
@@ -181,19 +181,19 @@ struct FakeConsulErrorTests {
             await expectError(.invalidArgument) { try await consul.inject(.lose(.followers, Ratio(1, in: 0))) }
             await expectError(.invalidArgument) { try await consul.inject(.lag(.followers, by: .entries(.max))) }
             await expectError(.invalidArgument) {
-                try await consul.inject(WireRule(.all, .hang, probability: Ratio(1, in: 0)))
+                try await consul.inject(.wire(.all, .hang, probability: Ratio(1, in: 0)))
             }
             await expectError(.invalidArgument) {
-                try await consul.inject(WireRule(.all, .hang), for: .zero - forever)
+                try await consul.inject(.wire(.all, .hang), for: .zero - forever)
             }
-            await expectError(.invalidArgument) { try await consul.inject(WireRule(.all, .garbage(bytes: -1))) }
-            await expectError(.invalidArgument) { try await consul.inject(WireRule(.all, .garbage(bytes: .max))) }
-            await expectError(.invalidArgument) { try await consul.inject(WireRule(.all, .wrongLength(by: .max))) }
+            await expectError(.invalidArgument) { try await consul.inject(.wire(.all, .garbage(bytes: -1))) }
+            await expectError(.invalidArgument) { try await consul.inject(.wire(.all, .garbage(bytes: .max))) }
+            await expectError(.invalidArgument) { try await consul.inject(.wire(.all, .wrongLength(by: .max))) }
             await expectError(.invalidArgument) {
-                try await consul.inject(WireRule(.all, .drip(bytes: 0, every: .zero)))
+                try await consul.inject(.wire(.all, .drip(bytes: 0, every: .zero)))
             }
             await expectError(.invalidArgument) {
-                try await consul.inject(WireRule(.all, .delay(.zero - forever)))
+                try await consul.inject(.wire(.all, .delay(.zero - forever)))
             }
             await expectError(.invalidArgument) { try await consul.send("GET", "no path\r\n") }
         }

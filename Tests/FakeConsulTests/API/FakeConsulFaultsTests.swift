@@ -63,9 +63,9 @@ struct FakeConsulFaultsTests {
 
     @Test func clock_goesToTheNextEvent() async throws {
         let consul = try await FakeConsul.start(.init(seed: 1, clock: .manual))
-        let before = await consul.now
+        let before = consul.now
         let after = try await consul.advanceToNextEvent()
-        let now = await consul.now
+        let now = consul.now
         expectGreaterThan(after, before)
         expectEqual(now, after)
         await expectEqual(consul.trace.hash.count, 16)

@@ -36,9 +36,10 @@ struct FakeConsulHeartbeatsTests {
                 try await renew(session, at: consul.servers[0])
             }
 
-            await #expect(
-                throws: FakeConsulError(#"dead: no session or TTL check is named "worker2"; did you mean worker-2?"#)
-            ) { try await consul.advance(by: .seconds(60), heartbeats: .keep(except: ["worker2"])) }
+            let error = await expectError(.invalidArgument) {
+                try await consul.advance(by: .seconds(60), heartbeats: .keep(except: ["worker2"]))
+            }
+            expectEqual(error?.reason, #"dead: no session or TTL check is named "worker2"; did you mean worker-2?"#)
             try await consul.advance(by: .seconds(60), heartbeats: .keep(except: ["worker-2"]))
             try await expectEqual(consul.kv.get("healthy")?.session, healthy)
             try await expectNil(consul.kv.get("dead")?.session)
@@ -124,7 +125,7 @@ struct FakeConsulHeartbeatsTests {
 
     @Test func sleepingClient_getsAResponseAtItsTime_whileAnotherAdvancesTheClock() async throws {
         try await withFakeConsul(.init(clock: .manual)) { consul in
-            let start = consul.clock.now
+            let start = consul.now
             let client = try await sleepingClient(in: consul)
             try await consul.advance(by: .seconds(30))
             expectEqual(

@@ -25,9 +25,9 @@ struct FakeConsulRecordingTests {
         try await consul.inject(.crash("s1"))
         try await consul.healAll()
         _ = try await consul.forceElection()
-        let gone = try await consul.inject(WireRule(name: "gone", RequestMatch(method: "DELETE"), .reset()))
+        let gone = try await consul.inject(.wire(name: "gone", RequestMatch(method: "DELETE"), .reset()))
         let keys = RequestMatch(path: "/v1/kv/*")
-        try await consul.inject(WireRule(name: "cut", keys, .reset(), probability: Ratio(1, in: 2)))
+        try await consul.inject(.wire(name: "cut", keys, .reset(), probability: Ratio(1, in: 2)))
         await gone.undo()
 
         try await consul.inject(.fail(.indexZero))

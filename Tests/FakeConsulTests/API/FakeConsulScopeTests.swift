@@ -69,7 +69,7 @@ struct FakeConsulScopeTests {
                 expectNil(leader)
             }
 
-            try await consul.withFault(WireRule(.all, .reset()), allowsInconclusive: true) {
+            try await consul.withFault(.wire(.all, .reset()), allowsInconclusive: true) {
                 try await expect(leader(of: consul) != nil)
             }
         }

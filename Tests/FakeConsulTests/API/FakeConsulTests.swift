@@ -35,12 +35,12 @@ struct FakeConsulTests {
     @Test func pausedClock_movesOnlyByAdvance() async throws {
         let consul = try await FakeConsul.start(.init(seed: 3))
         try await consul.setClock(.manual)
-        let before = await consul.now
+        let before = consul.now
         try await consul.kv.put("k", "v")
-        await expectEqual(consul.now, before)
+        expectEqual(consul.now, before)
 
         try await consul.advance(by: .seconds(30))
-        await expectEqual(consul.now, before + .seconds(30))
+        expectEqual(consul.now, before + .seconds(30))
 
         await consul.stop()
     }

@@ -84,7 +84,7 @@ struct FakeConsulTimeoutTests {
     func delayedRequest_timesOut_onlyIfTheDelayIsLongerThanItsTimeout(route: Route) async throws {
         for (seconds, status) in [(1, 200), (3, nil)] {
             let found = try await statuses(over: route, count: 1) {
-                try await $0.inject(WireRule(name: "slow", .all, .delay(.seconds(seconds))))
+                try await $0.inject(.wire(name: "slow", .all, .delay(.seconds(seconds))))
             }
             expectEqual(found, [status])
         }

@@ -21,12 +21,12 @@ struct FakeConsulWaitingTests {
     @Test func pausedClock_isMovedUntilThereIsALeader_andNoFurther() async throws {
         func timeWithoutLeader() async throws -> Duration {
             try await withFakeConsul(.init(servers: 3, seed: 7, clock: .manual)) { consul in
-                let before = consul.clock.now
+                let before = consul.now
                 try await consul.wait(for: .leader)
-                expectEqual(consul.clock.now, before)
+                expectEqual(consul.now, before)
                 try await consul.inject(.crash(.leader))
                 try await consul.wait(for: .leader)
-                return before.duration(to: consul.clock.now)
+                return before.duration(to: consul.now)
             }
         }
 
@@ -42,9 +42,9 @@ struct FakeConsulWaitingTests {
                 try await consul.inject(.crash(.named(server)))
             }
 
-            let before = consul.clock.now
+            let before = consul.now
             let message = await message { try await consul.wait(for: .leader) }
-            expectAtLeast(consul.clock.now, before + .seconds(30))
+            expectAtLeast(consul.now, before + .seconds(30))
 
             let text = try require(message)
             expect(text, hasPrefix: "no leader within 30s: s1 dead, s2 dead, s3 ", "\(text)")
@@ -91,11 +91,11 @@ struct FakeConsulWaitingTests {
 
     @Test func wait_endsWhenTheClosureReturnsTrue() async throws {
         try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
-            let before = consul.clock.now
+            let before = consul.now
             try await consul.wait(until: "a minute is over", within: .seconds(90)) {
-                consul.clock.now >= before + .seconds(60)
+                consul.now >= before + .seconds(60)
             }
-            expectLessThan(consul.clock.now, before + .seconds(90))
+            expectLessThan(consul.now, before + .seconds(90))
 
             try await consul.wait { true }
             let never = { try await consul.wait(until: "pigs fly", within: .milliseconds(20)) { false } }
@@ -120,12 +120,12 @@ struct FakeConsulWaitingTests {
 
             try await consul.advance(by: .seconds(20))
             let survivor = try consul.agent("s3")
-            let before = consul.clock.now
+            let before = consul.now
             await expectError(.errorResponse) { try await survivor.kv.put("k", "v") }
-            expectAtLeast(consul.clock.now, before + .seconds(5))
+            expectAtLeast(consul.now, before + .seconds(5))
 
             try await consul.wait(until: "the write succeeds", within: .unlimited) {
-                if consul.clock.now > before + .seconds(20) {
+                if consul.now > before + .seconds(20) {
                     try await consul.healAll()
                 }
                 return try await survivor.send("PUT", "/v1/kv/k").status == 200
@@ -136,10 +136,10 @@ struct FakeConsulWaitingTests {
     @Test func blockedClients_areWaitedFor_withoutMovingThePausedClock() async throws {
         try await withFakeConsul(.init(clock: .manual)) { consul in
             try await consul.kv.put("k", "v")
-            let before = consul.clock.now
+            let before = consul.now
             async let response = consul.send("GET", "/v1/kv/k?index=1000000&wait=5m")
             try await consul.wait(for: .blockedQueries(1), within: .unlimited)
-            expectEqual(consul.clock.now, before)
+            expectEqual(consul.now, before)
 
             try await consul.advance(by: .seconds(320))
             try await expectEqual(response.status, 200)

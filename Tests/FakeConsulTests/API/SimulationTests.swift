@@ -143,7 +143,7 @@ struct SimulationTests {
                 await expectEqual(errorCode { try await agent.send("GET", "/v1/kv/a") }, .connectionRefused)
             }
 
-            try await sim.consul.withFault(WireRule(.all, .reset(afterBytes: 3))) {
+            try await sim.consul.withFault(.wire(.all, .reset(afterBytes: 3))) {
                 await expectEqual(errorCode { try await agent.send("GET", "/v1/agent/self") }, .connectionReset)
             }
 

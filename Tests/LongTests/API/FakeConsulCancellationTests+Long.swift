@@ -11,10 +11,10 @@ extension FakeConsulCancellationTests {
     @Test func advanceOverHTTP_letsOtherRequestsThrough_andEndsWhenItsClientDisconnects() async throws {
         try await withFakeConsul(.init(servers: 3, clients: 1, seed: 1, clock: .manual)) { consul in
             let port = try TestClient.port(of: consul.simAddress)
-            let start = await consul.now
+            let start = consul.now
             let client = try TestClient(port: port)
             try client.sendRequest("POST /sim/v1/clock/advance", #"{"by":"8760h"}"#)
-            while await consul.now == start {
+            while consul.now == start {
                 await Task.yield()
             }
 
@@ -24,15 +24,15 @@ extension FakeConsulCancellationTests {
             // This advance has to wait for the first one.
             client.endOutput()
             try await consul.advance(by: .seconds(1))
-            await expectLessThan(consul.now - start, .seconds(365 * 86_400))
+            expectLessThan(consul.now - start, .seconds(365 * 86_400))
         }
     }
 
     @Test func advance_endsEarly_whenItIsCancelledAndNothingSleeps() async throws {
         try await withFakeConsul(.init(servers: 3, seed: 1, clock: .manual)) { consul in
-            let start = await consul.now
+            let start = consul.now
             let advance = Task { try await consul.advance(by: .seconds(30_000_000)) }
-            while await consul.now == start {
+            while consul.now == start {
                 await Task.yield()
             }
 

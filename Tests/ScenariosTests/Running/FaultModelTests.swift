@@ -80,7 +80,7 @@ struct FaultModelTests {
     private func runInSwift(_ subject: Subject, recording file: String) async throws -> String {
         try await withFakeConsul(.init(servers: 3, clients: 1, seed: 1, clock: .manual, recordingFile: file)) {
             consul in
-            let start = await consul.now
+            let start = consul.now
             var handles: [FaultHandle] = []
             for (second, event) in Self.script {
                 try await consul.advance(by: start + .seconds(second) - consul.now)

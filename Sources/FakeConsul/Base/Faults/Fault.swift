@@ -92,7 +92,7 @@ public indirect enum Fault: Hashable, Sendable {
     ///
     /// - `agent`: the name of the only agent that `agentReplaced` or `sessionGone` affects.
     case fail(FailureMode, agent: String? = nil)
-    /// Adds a wire rule after the existing ones. Undoing it resets the connections that it blocks with `.hang`.
+    /// Adds a wire rule after the existing ones. Create it with the function of the same name.
     case wire(WireRule)
     /// Waits for a request, and breaks it or its client at that moment: `.trigger(.pause, on: .lock)` freezes the next
     /// process that acquires a lock. The fault ends with its action, or when its lifetime is over.

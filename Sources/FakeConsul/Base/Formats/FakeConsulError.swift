@@ -67,12 +67,13 @@ public struct FakeConsulError: Error, Hashable, Sendable, CustomStringConvertibl
     package private(set) var location: Location?
 
     package struct Location: Hashable, Sendable {
-        package let fileID: String
         package let filePath: String
         package let line: Int
+
+        package var fileName: Substring { filePath.split(separator: "/").last ?? "" }
     }
 
-    func located(at location: Location) -> Self {
+    package func located(at location: Location?) -> Self {
         var error = self
         error.location = location
         return error
@@ -95,15 +96,13 @@ public struct FakeConsulError: Error, Hashable, Sendable, CustomStringConvertibl
         self.report = report
     }
 
-    /// The reason, preceded by the field, the status code or the test's line if there is one.
+    /// The reason, preceded by the test's line, and by the field or the status code, if there are any.
     public var description: String {
-        if let location {
-            return "\(location.fileID.split(separator: "/").last ?? ""):\(location.line): \(reason)"
-        }
+        let place = location.map { "\($0.fileName):\($0.line): " } ?? ""
         if let status {
-            return "status \(status): \(reason)"
+            return place + "status \(status): \(reason)"
         }
-        return field.isEmpty ? reason : "\(field): \(reason)"
+        return place + (field.isEmpty ? reason : "\(field): \(reason)")
     }
 
     package static let stopped = FakeConsulError(.stopped, "the simulation was stopped")

@@ -24,13 +24,15 @@ final class Journal {
     var hasAllRefusals = false
     /// Unaffected by clearing the journal. It lacks the outcome of a request whose record was dropped before its end.
     let exposure = ExposureTracker()
-    /// Only a Swift test's host records them.
-    let pauses = ClientPauses()
+    /// Only a host with real clients records it.
+    var skippedTime = SkippedTime()
+    /// Returns the advice for a test whose clients have real timers; nil if they are trusted to use the virtual clock.
+    var adviceForRealTimers: () -> String? = { nil }
     /// False if a scenario's simulated clients only make load, next to the code under test.
     var testsSimulatedClients = true
     /// Nil unless a timeline is being recorded.
     var details: DetailLog?
-    /// Nil unless a Swift test can read it.
+    /// Nil unless a test can read it.
     var contents: RequestLog?
     /// Nil unless a timeline or the rules need it.
     private(set) var proposals: ProposalLog?
@@ -491,7 +493,7 @@ final class Journal {
     func clear() {
         details?.willClear()
         coverage.clear()
-        pauses.clear()
+        skippedTime.clear()
         records = []
         failures = [:]
         base = total + 1

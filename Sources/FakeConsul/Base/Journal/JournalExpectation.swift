@@ -26,8 +26,6 @@ package struct JournalVerdict: Sendable, Hashable, CustomStringConvertible, JSON
     package let count: Int
     /// The first 100 requests that violate the expectation. If there are too few requests, all of them are listed.
     package let violations: [JournalEntry]
-    /// A warning if requests may be missing, as at a closed port. The verdict's reason includes it.
-    package internal(set) var warning: String?
     /// True if the check is only inconclusive because a client may have missed time, and would otherwise pass.
     var lacksOnlySkippedTime = false
 
@@ -86,7 +84,7 @@ extension JournalExpectation {
 package struct JournalCheck: Hashable, Sendable {
     package let match: JournalMatch
     package let expectation: JournalExpectation
-    /// False to ignore that the clock may have skipped time without a client: see `ClientPauses`.
+    /// False to assume that no client would have sent a request in the `SkippedTime`.
     var countsSkippedTime = true
 
     package init(_ match: JournalMatch, _ expectation: JournalExpectation) {
@@ -132,9 +130,6 @@ extension JournalVerdict {
             json.member("count", count)
             json.member("reason", verdict.reason)
             json.member("violations", violations)
-            if let warning {
-                json.member("warning", warning)
-            }
             if lacksOnlySkippedTime {
                 json.member("lacks_only_skipped_time", true)
             }

@@ -35,7 +35,8 @@ package struct JournalMatch: Hashable, Sendable {
     /// A filter that matches every entry.
     package static let all = JournalMatch()
 
-    func matches(_ record: JournalRecord, agent: String) -> Bool {
+    /// - Parameter contents: the request itself, without which no condition for its headers or its body is met.
+    func matches(_ record: JournalRecord, agent: String, contents: Request? = nil) -> Bool {
         if let since, record.at < since {
             return false
         }
@@ -68,7 +69,8 @@ package struct JournalMatch: Hashable, Sendable {
                 query: QueryParameters.parse(record.query),
                 agent: agent,
                 client: record.client,
-                token: .fingerprint(record.token)
+                token: .fingerprint(record.token),
+                contents: contents
             )
         )
     }

@@ -13,25 +13,23 @@ extension JournalReader {
         let matching = clientRecords(check.match)
         let (measured, excess) = measure(matching, for: check.expectation)
         let isTooFew = matching.count < check.expectation.minimum
-        let eviction = evictionGap(in: check.match)
-        var gaps = eviction.map { [$0] } ?? []
         var notes = self.notes(on: matching, for: check.match)
-        var warning: String?
 
-        switch check.expectation {
-        case .atLeast:
-            // Missing requests can only add to the count.
-            gaps = isTooFew ? gaps : []
-        case .atMost, .exactly, .between, .atMostPerSecond, .noIndexOlderThan:
+        // Missing requests can only add to the count, so they neither explain an excess nor break a lower limit.
+        let couldChange = isTooFew || check.expectation.hasUpperLimit
+        let loss = couldChange ? evictionGap(in: check.match) ?? contentsGap(in: check.match) : nil
+        var gaps = loss.map { [$0] } ?? []
+
+        if check.expectation.hasUpperLimit {
             let (used, unused) = closedPorts(in: check.match)
-            if !used.isEmpty {
-                let text =
-                    "can't see refused connections to \(abbreviated(used, to: 5, name: name(of:))), whose port was "
-                    + "closed: to count those attempts, use the failure connection-reset instead"
-                notes += "; warning: " + text
-                warning = text
-            } else if !unused.isEmpty {
-                notes += "; can't see refused connections to \(abbreviated(unused, to: 5, name: name(of:)))"
+            let names = abbreviated(used.isEmpty ? unused : used, to: 5, name: name(of:))
+            if !used.isEmpty, !journal.hasAllRefusals {
+                gaps.append(
+                    "can't see refused connections to \(names), whose port was closed: to count those attempts, use "
+                        + "the failure connection-reset instead, or check only the time since the port has reopened"
+                )
+            } else if !used.isEmpty || !unused.isEmpty {
+                notes += "; can't see refused connections to \(names)"
             }
         }
 
@@ -42,39 +40,12 @@ extension JournalReader {
             )
         }
 
-        // A client that has missed some time has sent too few requests. That can't explain an excess.
-        var pause: String?
-        if check.countsSkippedTime, isTooFew || check.expectation.hasUpperLimit {
-            var senders = check.match
-            if case .noIndexOlderThan = check.expectation {
-                // A client that only writes has no blocking query to miss.
-                senders.request.method = senders.request.method ?? "GET"
-            }
-            pause = skippedPause(in: senders, hasMatches: !matching.isEmpty)
-            // Most such clients have ended, so they only keep a check from failing.
-            if isTooFew {
-                pause = pause ?? journal.pauses.skippedAfterWakeUp
-            } else {
-                warning = warning ?? journal.pauses.skippedAfterWakeUp
-            }
-
-            let doubt = presumedEnd(in: senders) ?? skippedBesideWatch(for: check)
-            if let (reason, isDecisive) = doubt {
-                if isDecisive {
-                    pause = pause ?? reason
-                } else if isTooFew {
-                    notes += pause == nil ? "; " + reason : ""
-                } else {
-                    let option = journal.pauses.areClientsRemote ? "-allow-skipped-time" : "allowsSkippedTime: true"
-                    warning = warning ?? reason + ". If it doesn't, pass \(option)"
-                }
-            }
-        }
-        if let pause {
-            gaps.append(pause)
+        let skip = check.countsSkippedTime && couldChange ? skippedTimeGap(in: check.match) : nil
+        if let skip {
+            gaps.append("\(measured), but \(skip)")
         }
 
-        let isViolated = !excess.isEmpty || isTooFew && eviction == nil && pause == nil
+        let isViolated = !excess.isEmpty || isTooFew && loss == nil && skip == nil
         let (evidence, absence) = self.evidence(for: check, matching, measured: measured, notes: notes)
         return JournalVerdict(
             verdict: Verdict(
@@ -85,8 +56,7 @@ extension JournalReader {
             ),
             count: matching.count,
             violations: (isViolated && isTooFew ? matching : excess).prefix(JournalVerdict.maxViolations).map(entry),
-            warning: warning,
-            lacksOnlySkippedTime: pause != nil && gaps.count == 1 && !isViolated && !isTooFew && evidence != nil
+            lacksOnlySkippedTime: skip != nil && gaps.count == 1 && !isViolated && !isTooFew && evidence != nil
         )
     }
 
@@ -206,26 +176,29 @@ extension JournalReader {
             + "check and clear it more often, or check only the time since then"
     }
 
-    /// Describes the time that the clock has skipped without a client that could have sent matching requests.
-    private func skippedPause(in match: JournalMatch, hasMatches: Bool) -> String? {
-        journal.pauses.skippedPause(since: match.since, until: match.until, includesSoleClient: !hasMatches) {
-            JournalMatch(match.request).matches($0, agent: name(of: $0.agent))
+    /// Returns a gap if the filter needs the headers or the body of a request, and the journal lacks them.
+    private func contentsGap(in match: JournalMatch) -> String? {
+        guard match.request.needsContents else { return nil }
+
+        var others = match
+        others.request.headers = [:]
+        others.request.body = nil
+        let count = clientRecords(others).count { record in
+            record.method != .dns && record.method != .tcp && journal.contents?[record.number] == nil
         }
+        guard count > 0 else { return nil }
+
+        return "the journal lacks the headers and bodies of \(counted(count, "request")), because it keeps only the "
+            + "newest ones of real clients: check and clear it more often"
     }
 
-    private func presumedEnd(in match: JournalMatch) -> (reason: String, isDecisive: Bool)? {
-        journal.pauses.presumedEnd(since: match.since, until: match.until) {
-            JournalMatch(match.request).matches($0, agent: name(of: $0.agent))
-        }
-    }
+    /// Describes the time that clients with real timers have missed in the filter's period.
+    func skippedTimeGap(in match: JournalMatch) -> String? {
+        guard let advice = journal.adviceForRealTimers(),
+            let summary = journal.skippedTime.summary(since: match.since, until: match.until)
+        else { return nil }
 
-    /// Returns nil if the check is only about blocking queries, or about the path of a watch.
-    private func skippedBesideWatch(for check: JournalCheck) -> (reason: String, isDecisive: Bool)? {
-        if case .noIndexOlderThan = check.expectation { return nil }
-
-        let match = check.match
-        let path: String? = if case .exact(let path)? = match.request.path { path } else { nil }
-        return journal.pauses.skippedBesideWatch(since: match.since, until: match.until, for: path).map { ($0, false) }
+        return "\(summary), and a client with real timers misses such time. \(advice)"
     }
 
     /// Returns the closed ports at which requests may have been missed, by whether a client is known to use them.
@@ -362,7 +335,12 @@ extension RequestMatch: CustomStringConvertible {
             }
         }
         let target = path.map { JSONWriter.document($0.write).text } ?? "requests"
+        // The value of a header may be a secret.
+        let contents =
+            headers.keys.sorted().map { "with that " + $0 }
+            + (body.map { ["with \(GoQuote.quote($0.shortened(to: 60))) in the body"] } ?? [])
         let others = [agent.map { "at " + $0 }, client.map { "from " + $0 }, token.map { _ in "with that token" }]
-        return ([method ?? "all", target] + conditions + others.compactMap { $0 }).joined(separator: " ")
+        let words: [[String]] = [[method ?? "all", target], conditions, contents, others.compactMap { $0 }]
+        return words.joined().joined(separator: " ")
     }
 }

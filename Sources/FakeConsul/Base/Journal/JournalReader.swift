@@ -32,11 +32,16 @@ struct JournalReader {
 
     /// Unlike the other methods, this includes the requests of test helpers.
     func count(_ match: JournalMatch) -> Int {
-        journal.inOrder.count { match.matches($0, agent: name(of: $0.agent)) }
+        journal.inOrder.count { matches($0, match) }
     }
 
     func records(_ match: JournalMatch) -> [JournalRecord] {
-        journal.inOrder.filter { !$0.isFromHelper && match.matches($0, agent: name(of: $0.agent)) }
+        journal.inOrder.filter { !$0.isFromHelper && matches($0, match) }
+    }
+
+    func matches(_ record: JournalRecord, _ match: JournalMatch) -> Bool {
+        let contents = match.request.needsContents ? journal.contents?[record.number] : nil
+        return match.matches(record, agent: name(of: record.agent), contents: contents)
     }
 
     func name(of agent: Int) -> String {

@@ -40,7 +40,7 @@ extension JournalReader {
     func summary(_ match: JournalMatch) -> [JournalGroup] {
         var shapes: [String: String] = [:]
         var recordsByKey: [GroupKey: [JournalRecord]] = [:]
-        for record in journal.inOrder where match.matches(record, agent: name(of: record.agent)) {
+        for record in journal.inOrder where matches(record, match) {
             var shape = shapes[record.path] ?? PathShape.of(Redaction.path(record.path))
             shapes[record.path] = shape
 

@@ -12,6 +12,10 @@ public struct RequestMatch: Hashable, Sendable {
     package var path: PathPattern?
     /// The conditions for query parameters.
     package var query: [QueryCondition]
+    /// The values that headers must have. Their names are case-insensitive.
+    package var headers: [String: String]
+    /// A text that the body must contain; nil for any body.
+    package var body: String?
     /// The receiver of the request: an agent (`s1`, `c2`, `s1.dc2`), a service instance (`web-2`), or all instances of
     /// a service (`web`); nil for any.
     package var agent: String?
@@ -23,10 +27,14 @@ public struct RequestMatch: Hashable, Sendable {
     var exception: QueryCondition?
 
     /// Creates a filter. A condition that is nil matches every request.
+    ///
+    /// A request must have each of the `headers` with exactly that value, and its body must contain the text `body`.
     public init(
         method: String? = nil,
         path: PathPattern? = nil,
         query: [QueryCondition] = [],
+        headers: [String: String] = [:],
+        body: String? = nil,
         agent: String? = nil,
         client: String? = nil,
         token: String? = nil
@@ -34,6 +42,8 @@ public struct RequestMatch: Hashable, Sendable {
         self.method = method
         self.path = path
         self.query = query
+        self.headers = headers
+        self.body = body
         self.agent = agent
         self.client = client
         self.token = token
@@ -43,27 +53,40 @@ public struct RequestMatch: Hashable, Sendable {
     public static let all = RequestMatch()
 
     /// Matches `GET` requests for a path, in which `*` stands for any text. Its query parameters must match too.
-    public static func get(_ target: String) -> RequestMatch {
-        matching("GET", target)
+    public static func get(_ target: String, headers: [String: String] = [:]) -> RequestMatch {
+        matching("GET", target, headers, body: nil)
     }
 
     /// Matches `PUT` requests for a path, in which `*` stands for any text. Its query parameters must match too.
-    public static func put(_ target: String) -> RequestMatch {
-        matching("PUT", target)
+    ///
+    /// The request must have the `headers` with exactly these values, and its body must contain the text `body`.
+    public static func put(_ target: String, headers: [String: String] = [:], body: String? = nil) -> RequestMatch {
+        matching("PUT", target, headers, body: body)
+    }
+
+    /// Matches `POST` requests for a path, in which `*` stands for any text. Its query parameters must match too.
+    ///
+    /// The request must have the `headers` with exactly these values, and its body must contain the text `body`.
+    public static func post(_ target: String, headers: [String: String] = [:], body: String? = nil) -> RequestMatch {
+        matching("POST", target, headers, body: body)
     }
 
     /// Matches `DELETE` requests for a path, in which `*` stands for any text. Its query parameters must match too.
-    public static func delete(_ target: String) -> RequestMatch {
-        matching("DELETE", target)
+    public static func delete(_ target: String, headers: [String: String] = [:]) -> RequestMatch {
+        matching("DELETE", target, headers, body: nil)
     }
 
-    private static func matching(_ method: String, _ target: String) -> RequestMatch {
+    private static func matching(_ method: String, _ target: String, _ headers: [String: String], body: String?) -> Self
+    {
         let (path, query) = target.cut(at: "?") ?? (target, "")
         let conditions = QueryParameters.parse(query).pairs.map {
             QueryCondition($0.name, $0.value.isEmpty ? .present : .equal($0.value))
         }
-        return RequestMatch(method: method, path: PathPattern(path), query: conditions)
+        return RequestMatch(method: method, path: PathPattern(path), query: conditions, headers: headers, body: body)
     }
+
+    /// True if the filter looks at more of a request than the journal's record has.
+    var needsContents: Bool { !headers.isEmpty || body != nil }
 
     func matches(_ context: RequestContext) -> Bool {
         if let method, !method.equalsIgnoringASCIICase(context.method) {
@@ -84,8 +107,20 @@ public struct RequestMatch: Hashable, Sendable {
         if let exception, exception.isSatisfied(in: context.query) {
             return false
         }
+        if needsContents, context.contents.map(matchesContents) != true {
+            return false
+        }
 
         return query.allSatisfy { $0.isSatisfied(in: context.query) }
+    }
+
+    private func matchesContents(of request: Request) -> Bool {
+        let fields = request.headers.fields
+        let hasHeaders = headers.allSatisfy { name, value in
+            fields.contains { $0.name.name.equalsIgnoringASCIICase(name) && $0.value == value }
+        }
+        guard hasHeaders, let body, !body.isEmpty else { return hasHeaders }
+        return request.body.firstRange(of: Array(body.utf8)) != nil
     }
 }
 
@@ -145,6 +180,8 @@ struct RequestContext {
     /// `ip:port`, or `@` for a Unix socket.
     let client: String
     let token: SentToken
+    /// The request with its headers and its body; nil if the journal doesn't have them.
+    let contents: Request?
 
     fileprivate func isFrom(_ address: String) -> Bool {
         client == address || Request.host(of: client) == address
@@ -198,7 +235,13 @@ extension RequestMatch: JSONWritable {
         if let parameters = try object.object("query") {
             query = try Self.conditions(parameters)
         }
+        if var fields = try object.object("headers") {
+            for name in fields.remainingNames {
+                headers[name] = try fields.required(name, fields.text(name, upTo: Self.maxTextLength))
+            }
+        }
 
+        body = try object.text("body", upTo: Self.maxTextLength)
         agent = try object.text("agent", upTo: 512)
         client = try object.text("client", upTo: 512)
         token = try object.text("token", upTo: 512)
@@ -247,6 +290,18 @@ extension RequestMatch: JSONWritable {
             }
         }
 
+        if !headers.isEmpty {
+            json.object("headers") { json in
+                for (name, value) in headers.sorted(by: { $0.key < $1.key }) {
+                    json.key(name)
+                    json.string(value)
+                }
+            }
+        }
+
+        if let body {
+            json.member("body", body)
+        }
         if let agent {
             json.member("agent", agent)
         }
@@ -258,6 +313,7 @@ extension RequestMatch: JSONWritable {
         }
     }
 
+    private static let maxTextLength = 4_096
     private static let methods = [
         "GET", "PUT", "POST", "DELETE", "HEAD", "PATCH", "OPTIONS", "CONNECT", "TRACE",
     ]

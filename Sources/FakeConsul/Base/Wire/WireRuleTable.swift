@@ -112,7 +112,8 @@ struct WireRuleTable {
             query: request.query,
             agent: agent,
             client: request.remoteAddress,
-            token: .secret(request.sentToken)
+            token: .secret(request.sentToken),
+            contents: request
         )
 
         var matches: [Match] = []

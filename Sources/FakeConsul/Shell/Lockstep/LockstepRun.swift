@@ -376,46 +376,9 @@ final class LockstepRun {
 
     /// Returns the data that a datacenter has committed.
     func committed(_ fields: inout StrictObject) throws(FakeConsulError) -> JSONMembers {
-        let datacenter = try fields.text("datacenter") ?? cluster.agents[0].identity.datacenter
-        let service = try fields.text("service")
-        let prefix = try fields.text("prefix")
-        let hasDetails = try fields.bool("details") ?? false
-        try fields.finish()
-        guard let store = log.commits.store(of: datacenter) else {
-            throw fields.error("datacenter", "unknown datacenter \(GoQuote.quote(datacenter))")
-        }
-
+        let data = try CommittedQuery.read(&fields, in: cluster, from: log.commits.store(of:))
         isWatched = true
-        let pairs = prefix.map { store.kv.pairs.entries(withPrefix: KVKey($0)).map { $0.value } } ?? []
-        let keys = pairs.map { pair -> JSONValue in
-            .object(merging: [
-                "key": pair.key.text,
-                "value": Base64.standard.encode(pair.value),
-                "session": pair.session.isEmpty ? nil : pair.session as String?,
-                "modify_index": pair.modifyIndex,
-            ])
-        }
-
-        let instances = service.map { store.health(ofService: $0) } ?? []
-        let entries = instances.map { Self.describe($0, withDetails: hasDetails) }
-        return ["keys": keys, "instances": entries, "sessions": store.tables.sessions.all.map { $0.id }]
-    }
-
-    private static func describe(_ instance: InstanceHealth, withDetails: Bool) -> JSONValue {
-        let summary: JSONMembers = [
-            "id": instance.service.id,
-            "node": instance.node.value.name,
-            "host": instance.service.address.isEmpty ? instance.node.value.address : instance.service.address,
-            "port": instance.service.port,
-            "passing": instance.isPassing,
-        ]
-        guard withDetails else { return .object(merging: summary) }
-
-        let tags: [String] = instance.service.tags ?? []
-        let checks = instance.checks.map { check -> JSONValue in
-            .object(merging: ["id": check.value.id, "status": check.value.status.name, "output": check.value.output])
-        }
-        return .object(merging: summary, ["tags": tags, "checks": checks])
+        return data
     }
 
     // MARK: Ending

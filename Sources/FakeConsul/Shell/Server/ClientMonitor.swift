@@ -10,8 +10,6 @@ final class ClientMonitor {
         var isWatch: Bool
         /// True if it has arrived during an advance.
         let isFromAdvance: Bool
-        /// The start of the event loop's iteration in which it has arrived.
-        let realStart: Instant
     }
 
     /// Nil if all clients are in other processes.
@@ -29,7 +27,7 @@ final class ClientMonitor {
     private(set) var failureCount = 0
 
     private let loop: EventLoop
-    private(set) var pauses = ClientPauses()
+    private(set) var journal = Journal()
     private var open: [RequestID: OpenRequest] = [:]
     private var remote = RemoteClients()
     /// The results of `isRemote`, by the client's port.
@@ -44,12 +42,13 @@ final class ClientMonitor {
     private var timer: EventID?
     private var isApproximate = false
     /// The numbers of requests since a client has last waited for a while, by path.
-    private var repetitions: [String: Int] = [:]
+    private var repetitions: [String: (all: Int, failed: Int)] = [:]
     private var lastRequestTime = Instant(nanoseconds: 0)
 
     /// A request that needs more virtual time than this has made its client wait.
     static let maxQuickResponse = Duration.milliseconds(100)
-    private static let maxRepetitions = 10_000
+    /// A correct client can have much work to do at once, but it has no reason to fail that often.
+    private static let maxRepetitions = (all: 10_000, failed: 1_000)
     private static let maxTracked = 65_536
 
     init(presence: ClientPresence?, on loop: EventLoop) {
@@ -60,19 +59,21 @@ final class ClientMonitor {
     /// Follows the requests to a new world.
     func attach(to journal: Journal) {
         open = [:]
-        pauses = journal.pauses
-        pauses.areClientsRemote = presence == nil
+        self.journal = journal
+        journal.adviceForRealTimers = { [presence] in
+            guard let presence else { return "Count its requests while the clock follows real time" }
+            return presence.isClockTaken ? nil : "No code has taken consul.clock, so pass that clock to your client"
+        }
         journal.onOpen = { [weak self] in self?.requestDidBegin($0, $1) }
     }
 
-    private var isClockHeld: Bool { presence?.isClockHeld == true }
     var mayBeInProcess: Bool { presence?.mayHaveClients == true }
     /// True if a client in this process may be running.
     var mayBeRunning: Bool { hasActivity && mayBeInProcess }
     /// True if any client may be reacting to something.
     var mayBeActing: Bool { remote.isAnyAwake || mayBeRunning }
     /// True if a client may be waiting for a real timer, and so needs real time to continue.
-    var mayUseRealTimers: Bool { mayBeInProcess && (!isClockHeld || pauses.hasPausingClient) }
+    var mayUseRealTimers: Bool { mayBeInProcess && presence?.isClockTaken == false }
 
     var hasOpenRequests: Bool { !open.isEmpty }
 
@@ -100,23 +101,22 @@ final class ClientMonitor {
 
         let isWatch = record.requestIndex > 0
         if open.count < Self.maxTracked {
-            open[id] = OpenRequest(record: record, isWatch: isWatch, isFromAdvance: isAdvancing, realStart: loop.now)
+            open[id] = OpenRequest(record: record, isWatch: isWatch, isFromAdvance: isAdvancing)
         }
         // A watch's socket is looked up now, because it may be gone once its connection has been reset.
         if isWatch || remote.isAnyAwake, isRemote(record), remote.isAnyAwake {
             remote.requestDidBegin(id)
         }
 
-        pauses.recordStart(of: record)
+        journal.skippedTime.recordRequest(at: record.at)
         if let presence {
             presence.recordClient()
             recordActivity()
             lastTraffic = loop.now
-            countRepetition(of: record)
         }
         // The journal uses this ID for a connection that has failed.
         if id.serial == 0 {
-            requestDidEnd(id, .failure, at: record.at)
+            requestDidEnd(id, hasFailed: true, at: record.at)
         }
     }
 
@@ -125,7 +125,9 @@ final class ClientMonitor {
     }
 
     /// Records that a client has a response, or has lost its connection. Does nothing for other requests.
-    func requestDidEnd(_ id: RequestID, _ outcome: ClientPauses.Outcome, at now: Instant) {
+    ///
+    /// - Parameter hasFailed: true for an error that clients usually retry, such as 500 or a reset.
+    func requestDidEnd(_ id: RequestID, hasFailed: Bool, at now: Instant) {
         guard let request = open.removeValue(forKey: id) else { return }
 
         // The test may change the data that a watch waits for, and then advance the clock.
@@ -140,65 +142,59 @@ final class ClientMonitor {
         if presence != nil {
             recordActivity()
             lastTraffic = loop.now
-            failureCount += outcome == .failure ? 1 : 0
+            failureCount += hasFailed ? 1 : 0
+            countRepetition(of: request.record, hasFailed: hasFailed)
         }
-
-        // Outside an advance, nothing shows when a remote client has finished reacting to its watch.
-        let hasBlocked = request.isWatch && loop.now > request.realStart && (presence != nil || isAdvancing)
-        pauses.recordResponse(to: request.record, outcome, hasBlocked: hasBlocked, hadClock: isClockHeld, at: now)
     }
 
     /// Records that connections have been reset.
     func endRequests(at now: Instant, unless isOpen: (RequestID) -> Bool) {
         for id in open.keys.inOrder where !isOpen(id) {
-            requestDidEnd(id, .failure, at: now)
+            requestDidEnd(id, hasFailed: true, at: now)
         }
     }
 
     func clientDidHangUp(_ id: RequestID) {
         recordActivity()
         remote.forget(id)
-        if let request = open.removeValue(forKey: id) {
-            pauses.recordHangUp(of: request.record)
-        }
+        open[id] = nil
     }
 
-    func sleepDidBegin(_ number: Int, at now: Instant, isRemote: Bool) {
+    func sleepDidBegin(isRemote: Bool) {
         presence?.recordClient()
         recordActivity()
-        pauses.recordSleep(number, at: now)
         if isRemote {
             remote.sleepDidBegin()
         }
     }
 
-    func sleepDidEnd(_ number: Int, since start: Instant, until deadline: Instant, isRemote: Bool) {
+    func sleepDidEnd(isRemote: Bool) {
         recordActivity()
         repetitions = [:]
-        if isAdvancing {
-            pauses.recordWakeUp(of: number, sleepingSince: start, until: deadline)
-        }
         if isRemote {
             remote.wake(at: loop.clock.now, for: loop.timeouts.remoteClient)
         }
     }
 
     /// Ends an advance early if a client sends requests in a loop that never waits.
-    private func countRepetition(of request: JournalRecord) {
+    private func countRepetition(of request: JournalRecord, hasFailed: Bool) {
         let pause = request.at - exchange(&lastRequestTime, with: request.at)
         if !isAdvancing || pause > Self.maxQuickResponse || repetitions.count > 1_000 {
             repetitions.removeAll(keepingCapacity: true)
         }
         guard isAdvancing else { return }
 
-        repetitions[request.path, default: 0] += 1
-        guard repetitions[request.path] == Self.maxRepetitions else { return }
+        var count = repetitions[request.path] ?? (0, 0)
+        count.all += 1
+        count.failed += hasFailed ? 1 : 0
+        repetitions[request.path] = count
+        guard count.all == Self.maxRepetitions.all || count.failed == Self.maxRepetitions.failed else { return }
 
         repetitions = [:]
         let error = FakeConsulError(
             .timedOut,
             "the clock can't advance, because a client has sent \(request.method.name) \(request.path) "
-                + "\(Self.maxRepetitions) times without waiting. Let its loop sleep on consul.clock, also after an error"
+                + "\(count.all) times without waiting. Let its loop sleep on consul.clock, also after an error"
         )
         loop.later(owner: self) { $0.onChange(error) }
     }
@@ -224,7 +220,7 @@ final class ClientMonitor {
     /// Returns true if no client can act before the clock moves. Otherwise, `onChange` is called later.
     ///
     /// - Parameter expectsNewClient: true to wait for this process even if the test has had no client so far.
-    func checkIdle(at now: Instant, hasSleepers: Bool, expectsNewClient: Bool) -> Bool {
+    func checkIdle(expectsNewClient: Bool) -> Bool {
         guard idleWait == nil else { return false }
 
         if hasActivity, presence != nil, expectsNewClient || mayBeInProcess {
@@ -235,8 +231,6 @@ final class ClientMonitor {
             checkAgain(at: deadline)
             return false
         }
-
-        pauses.recordIdle(at: now, hasSleepers: hasSleepers, isClockHeld: isClockHeld)
         return true
     }
 

@@ -46,11 +46,18 @@ package final class ClockController {
     private struct Timer {
         let wake: Wake
         /// Nil unless it is a client's sleep. Other timers act within `wake`, so the clock need not wait for them.
-        var sleep: (number: Int, start: Instant, isRemote: Bool)?
+        var sleep: (number: Int, isRemote: Bool)?
     }
 
     weak var delegate: (any ClockControllerDelegate)?
-    package private(set) var virtual: VirtualClock { didSet { shared { $0 = virtual } } }
+    package private(set) var virtual: VirtualClock {
+        didSet {
+            shared { $0 = virtual }
+            if virtual.rate != oldValue.rate {
+                clients.journal.skippedTime.recordRate(virtual.rate, at: now)
+            }
+        }
+    }
     /// A copy of the clock for other threads.
     let shared: Locked<VirtualClock>
     let clients: ClientMonitor
@@ -89,6 +96,12 @@ package final class ClockController {
         }
     }
 
+    /// Follows the requests to a new world.
+    func attach(to journal: Journal) {
+        clients.attach(to: journal)
+        journal.skippedTime.recordRate(virtual.rate, at: now)
+    }
+
     // MARK: Reading and setting the time
 
     var now: Instant { virtual.time(at: loop.clock.now) }
@@ -97,14 +110,12 @@ package final class ClockController {
     var isManual: Bool { virtual.isPaused && clients.presence != nil }
 
     func pause() {
-        clients.pauses.recordEnd(ofRate: virtual.rate, at: now)
         virtual.pause(at: loop.clock.now)
         inputDidArrive()
     }
 
     func resume(rate: Double) {
         lastTarget = nil
-        clients.pauses.recordEnd(ofRate: virtual.rate, at: now)
         virtual.resume(at: loop.clock.now, rate: rate)
     }
 
@@ -115,16 +126,11 @@ package final class ClockController {
         }
     }
 
-    /// Performs a user's advance at once. All clients miss that time, so the journal lacks their requests.
+    /// Performs a user's advance at once, without waiting for any client.
     package func jump(by duration: Duration) {
         let start = now
         skip(by: duration)
-        clients.pauses.recordJump(over: start..<max(start, now))
-    }
-
-    /// Tells the journal how the clients use the clock. Call it before a test checks their requests.
-    func reportClockUse() {
-        clients.pauses.clockUse = clients.presence?.clockUse(atRate: virtual.rate) ?? .none(rate: virtual.rate)
+        clients.journal.skippedTime.recordAdvance(from: start, to: now)
     }
 
     /// Moves the clock forward if the cluster is too far ahead of it. A paused clock would never catch up by itself.
@@ -161,10 +167,10 @@ package final class ClockController {
         }
 
         lastSleepNumber += 1
-        let id = timers.schedule(at: deadline, Timer(wake: wake, sleep: (lastSleepNumber, now, isRemote)))
+        let id = timers.schedule(at: deadline, Timer(wake: wake, sleep: (lastSleepNumber, isRemote)))
         sleepNumbers[id] = lastSleepNumber
         sleepIDs[lastSleepNumber] = id
-        clients.sleepDidBegin(lastSleepNumber, at: now, isRemote: isRemote)
+        clients.sleepDidBegin(isRemote: isRemote)
         continueLater()
         return id
     }
@@ -195,7 +201,7 @@ package final class ClockController {
 
         if let sleep = timer.sleep, let id = sleepIDs.removeValue(forKey: sleep.number) {
             sleepNumbers[id] = nil
-            clients.sleepDidEnd(sleep.number, since: sleep.start, until: nextWakeUp, isRemote: sleep.isRemote)
+            clients.sleepDidEnd(isRemote: sleep.isRemote)
         }
         timer.wake(true)
         return true
@@ -328,10 +334,7 @@ package final class ClockController {
     private func continueAdvance() {
         var budget = Self.eventsPerSlice
         while let simulation = delegate, let advance = advances.first {
-            let expectsNewClient = advance.goal == .idle
-            guard clients.checkIdle(at: now, hasSleepers: !sleepIDs.isEmpty, expectsNewClient: expectsNewClient) else {
-                return
-            }
+            guard clients.checkIdle(expectsNewClient: advance.goal == .idle) else { return }
             guard budget > 0 else { return continueLater() }
 
             // A stop counts too, because timers alone can keep an advance busy.
@@ -413,7 +416,7 @@ package final class ClockController {
         }
 
         skip(by: cluster.now - now)
-        clients.pauses.recordSkip(from: start, to: now)
+        clients.journal.skippedTime.recordAdvance(from: start, to: now)
         if !advances.isEmpty {
             advances[0].eventsSinceStop = isAtLimit ? advances[0].eventsSinceStop + eventCount : 0
         }

@@ -62,10 +62,6 @@ extension Host: HTTPService {
             return
         }
 
-        if request.path.elementsEqual(SimJournalEndpoint.verifyPath.utf8) {
-            clock.reportClockUse()
-        }
-
         guard isJoiningWorld, request.method != .get else {
             return world.receivedControl(request, id: id, access: listeners.controlAccess)
         }

@@ -354,11 +354,12 @@ extension Host: EventLoop.Core, ClockControllerDelegate {
     private func notifyClock(of effect: Effect) {
         switch effect {
         case .respond(let id, let response):
-            clock.clients.requestDidEnd(id, ClientPauses.Outcome(status: response.status.code), at: now)
+            let status = response.status.code
+            clock.clients.requestDidEnd(id, hasFailed: status == 429 || status >= 500, at: now)
         case .end(let id), .respondDNS(let id, _):
-            clock.clients.requestDidEnd(id, .success, at: now)
+            clock.clients.requestDidEnd(id, hasFailed: false, at: now)
         case .hangUp(let id, _, _), .drop(let id):
-            clock.clients.requestDidEnd(id, .failure, at: now)
+            clock.clients.requestDidEnd(id, hasFailed: true, at: now)
         case .begin(let id, _):
             clock.clients.streamDidBegin(id)
             clock.clients.recordActivity()

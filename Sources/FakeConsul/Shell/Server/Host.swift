@@ -106,7 +106,7 @@ package final class Host {
         readDataFiles()
         self.plan.discardData()
         self.clock.delegate = self
-        self.clock.clients.attach(to: self.world.cluster.journal)
+        self.clock.attach(to: self.world.cluster.journal)
         loop.core = self
 
         // Must be added before the HTTP and DNS servers, which send the responses.
@@ -193,7 +193,7 @@ package final class Host {
         new.timeline = world.timeline.take()
         new.timeline?.follow(new.cluster)
         world = new
-        clock.clients.attach(to: new.cluster.journal)
+        clock.attach(to: new.cluster.journal)
         tunnels.attach(to: new)
         control.streams.restart(in: new)
     }

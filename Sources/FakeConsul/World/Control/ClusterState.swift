@@ -269,10 +269,12 @@ package struct FaultState: Hashable, Sendable, JSONConvertible, JSONWritable {
     var exposure: FaultExposure?
     /// The verdict of random faults, unless a simulation test gives it.
     var scheduleVerdict: Verdict?
+    /// True if it is known that no client has ever sent a request to the simulation.
+    var lacksClient = false
 
     /// Passed if the fault has affected a client's request, and inconclusive if it is known to have touched nothing.
     ///
-    /// It is nil if neither is known, and for faults such as a crash, which always change the cluster.
+    /// It is nil if neither is known. A fault such as a crash always changes the cluster, so it only needs a client.
     package var verdict: Verdict? {
         if let scheduleVerdict {
             return scheduleVerdict.isPass
@@ -303,7 +305,10 @@ package struct FaultState: Hashable, Sendable, JSONConvertible, JSONWritable {
         if exposure?.concurrent == 0 {
             return "affected no client: none sent a request meanwhile"
         }
-        guard let matched, let applied, !hidesRefusals else { return nil }
+        guard let matched, let applied, !hidesRefusals else {
+            let advice = "check that it uses the simulation's address, and is created after the simulation has started"
+            return lacksClient ? "affected no client, because none has sent any request: " + advice : nil
+        }
 
         return if applied > 0 {
             "affected no client: it was only applied to test helpers, or it needs a blocking query"

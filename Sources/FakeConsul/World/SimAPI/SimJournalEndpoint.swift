@@ -5,13 +5,11 @@ enum SimJournalEndpoint {
         (.get, "/sim/v1/journal", list),
         (.get, "/sim/v1/journal/summary", summarize),
         (.delete, "/sim/v1/journal", { _ in .operation(.clearJournal) }),
-        (.post, verifyPath, verify),
+        (.post, "/sim/v1/journal/verify", verify),
     ]
 
-    static let verifyPath = "/sim/v1/journal/verify"
-
     private static let filters = [
-        "method", "path", "agent", "client", "token", "status", "since", "until", "rule",
+        "method", "path", "agent", "client", "token", "status", "since", "until", "rule", "body",
     ]
 
     private static func list(_ call: SimCall) throws -> SimResult {
@@ -43,7 +41,14 @@ enum SimJournalEndpoint {
     }
 
     private static func read(_ call: SimCall) throws(FakeConsulError) -> (JournalReader, JournalMatch) {
-        let match = try JournalMatch(json: fields(of: call.query), at: "")
+        var match = try JournalMatch(json: fields(of: call.query), at: "")
+        for parameter in call.query.pairs where parameter.name == "header" {
+            guard let (name, value) = parameter.value.cut(at: ":") else {
+                throw FakeConsulError("must be a name, a colon and a value", field: "header")
+            }
+            match.request.headers[name] = value.trimmingASCIISpaces()
+        }
+
         let reader = call.world.journalReader
         try reader.check(match)
         return (reader, match)

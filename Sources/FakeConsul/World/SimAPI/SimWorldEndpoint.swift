@@ -4,6 +4,7 @@
 enum SimWorldEndpoint {
     static let operations: [SimAPI.Operation] = [
         (.get, "/sim/v1/cluster", cluster),
+        (.get, "/sim/v1/committed", committed),
         (.post, "/sim/v1/listeners", listen),
         (.get, "/sim/v1/instances", { .json($0.cluster.instanceStates) }),
         (.get, "/sim/v1/openapi.json", { _ in .json { $0.document(SimDocument.json) } }),
@@ -29,6 +30,14 @@ enum SimWorldEndpoint {
         (.delete, "/sim/v1/agents/", forward),
         (.post, "/sim/v1/tokens", addToken),
     ]
+
+    private static func committed(_ call: SimCall) throws -> SimResult {
+        let members = ["datacenter", "prefix", "service", "details"].compactMap { name in
+            call.query[name].map { (name: name, value: name == "details" ? JSONValue.bool($0 == "true") : .string($0)) }
+        }
+        var fields = try StrictObject(.object(members), at: "")
+        return .json(try CommittedQuery.read(&fields, in: call.cluster, from: call.cluster.newestStore(of:)))
+    }
 
     private static func addToken(_ call: SimCall) throws -> SimResult {
         var fields = try call.fields()

@@ -185,7 +185,10 @@ final class PathSource: SeriesSource {
         let journal = run.testbed.journal
         let count = journal.verify(JournalCheck(period, .atLeast(1))).count
         let verdict = journal.verify(JournalCheck(period, .atMost(count))).verdict
-        return verdict.isPass ? [] : [Gap(.pass, verdict.reason)]
+        guard !verdict.isPass else { return [] }
+
+        // Missing requests can only add to those that were seen.
+        return [Gap(count > 0 ? .passOfUpperLimit : .pass, verdict.reason)]
     }
 }
 

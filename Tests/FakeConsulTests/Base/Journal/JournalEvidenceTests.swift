@@ -108,7 +108,7 @@ struct JournalEvidenceTests {
         try expectEqual(verdict(noDelete, in: world).name, "passed")
     }
 
-    @Test func closedPort_isAWarning_onlyIfAClientUsesIt() throws {
+    @Test func closedPort_makesAnUpperLimitInconclusive_onlyIfAClientUsesIt() throws {
         let world = try TestWorld(servers: 3, clients: 0)
         let check = #"{"at_most_per_second":5}"#
         _ = world.send("GET", "/v1/agent/services")
@@ -119,8 +119,13 @@ struct JournalEvidenceTests {
 
         try world.inject(.crash("s1"))
         world.advance(by: .seconds(1))
-        try expectEqual(verdict(check, in: world).name, "passed")
-        try expect(verdict(check, in: world).reason, contains: "warning: can't see refused connections to s1")
+        for limit in [check, #"{"exactly":1}"#, #"{"match":{"method":"DELETE"},"at_most":0}"#] {
+            let text = try verdict(limit, in: world).description
+            expect(text, hasPrefix: "INCONCLUSIVE: can't see refused connections to s1")
+            expect(text, contains: "connection-reset")
+        }
+        try expectEqual(verdict(#"{"at_most":0}"#, in: world).name, "failed")
+        try expectEqual(verdict(#"{"at_least":1}"#, in: world).name, "passed")
     }
 
     @Test(arguments: [Fault.crash("c1"), .fail(.connectionRefused)])

@@ -356,7 +356,7 @@ struct JournalTests {
         ),
         (
             #"{"match":{"colour":1},"exactly":1}"#,
-            "match.colour: unknown field; valid fields are method, path, query, agent, client, token, status, since, until, rule"
+            "match.colour: unknown field; valid fields are method, path, query, headers, body, agent, client, token, status, since, until, rule"
         ),
         (#"{"exactly":-1}"#, "exactly: must be an integer from 0 to 1000000000, not -1"),
     ])

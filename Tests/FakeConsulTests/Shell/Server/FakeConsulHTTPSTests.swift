@@ -90,7 +90,7 @@ struct FakeConsulHTTPSTests {
 
         let start = try await secondsLeft()
         // The certificate expires on 2126-10-31. A Float32 has seven significant digits.
-        let now = await consul.now
+        let now = consul.now
         expectLessThan(abs(start - Int(4_949_141_076 - now.seconds)), 1000)
 
         try await consul.advance(by: .seconds(1800))

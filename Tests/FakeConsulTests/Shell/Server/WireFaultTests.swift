@@ -17,7 +17,7 @@ struct WireFaultTests {
         try await consul.kv.put("a", "a value")
         var rule = WireRule(name: "fault", match)
         rule.actions = actions
-        try await consul.inject(rule)
+        try await consul.inject(.wire(rule))
         return (consul, try client(of: consul))
     }
 
@@ -34,7 +34,7 @@ struct WireFaultTests {
         try await consul.kv.put("a", "a value")
         var rule = WireRule(name: "fault")
         rule.actions = actions
-        try await consul.inject(rule)
+        try await consul.inject(.wire(rule))
         let client = try client(of: consul)
         try client.send(get("/v1/kv/a?raw"))
         let text = client.readToEnd()
@@ -56,7 +56,7 @@ struct WireFaultTests {
 
     @Test func garbage_isNoHTTP() async throws {
         let consul = try await FakeConsul.start(.init(seed: 1))
-        try await consul.inject(WireRule(.all, .garbage(bytes: 40)))
+        try await consul.inject(.wire(.all, .garbage(bytes: 40)))
         let client = try client(of: consul)
         try client.send(get("/v1/kv/a"))
         let text = client.readToEnd()
@@ -75,7 +75,7 @@ struct WireFaultTests {
 
     @Test func hang_isSilent_untilTheRuleGoes() async throws {
         let consul = try await FakeConsul.start(.init(seed: 1))
-        let rule = try await consul.inject(WireRule(name: "fault", .all, .hang))
+        let rule = try await consul.inject(.wire(name: "fault", .all, .hang))
         let client = try client(of: consul)
         try client.send(get("/v1/kv/a"))
 
@@ -142,7 +142,7 @@ struct WireFaultTests {
         await expectError(.connectionReset) { try await consul.send("GET", "/v1/kv/a") }
 
         try await consul.withFault(
-            WireRule(
+            .wire(
                 RequestMatch(path: "/v1/status/leader"),
                 .reset(afterBytes: 4)
             )
@@ -172,10 +172,10 @@ struct WireFaultTests {
         try expect(read("", "Accept-Encoding: gzip\r\n"), contains: "Content-Length: ")
         try expect(!read("?raw", "Accept-Encoding: gzip\r\n").contains("Content-Length: 5000"))
 
-        try await consul.withFault(WireRule(.all, .reset(afterBytes: 1))) {
+        try await consul.withFault(.wire(.all, .reset(afterBytes: 1))) {
             try expect(read(), hasSuffix: "\r\n[")
         }
-        try await consul.withFault(WireRule(.all, .drip(bytes: 10_000, every: .seconds(1)))) {
+        try await consul.withFault(.wire(.all, .drip(bytes: 10_000, every: .seconds(1)))) {
             try expect(read(), hasSuffix: "\r\n0\r\n\r\n")
             try await expectEqual(consul.kv.get("a")?.value.count, value.count)
         }

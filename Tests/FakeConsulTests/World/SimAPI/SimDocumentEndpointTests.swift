@@ -240,6 +240,7 @@ struct SimDocumentEndpointTests {
             ("GET", "/sim/v1/faults", ""),
             ("GET", "/sim/v1/cluster", ""),
             ("GET", "/sim/v1/instances", ""),
+            ("GET", "/sim/v1/committed", ""),
             ("DELETE", "/sim/v1/faults", ""),
             ("GET", "/sim/v1/cluster", ""),
             ("POST", "/sim/v1/reset", ""),
@@ -267,9 +268,6 @@ struct SimDocumentEndpointTests {
             ("GET", "/sim/v1/failures", ""),
             ("DELETE", "/sim/v1/faults", ""),
         ]
-
-        // The journal only warns of a closed port that a socket has used.
-        _ = world.send("GET", "/v1/agent/services")
 
         // The crash of an agent would make its restart impossible.
         let possible = orders.filter { !$0.2.contains("leave") && !$0.2.contains(#""kind":"crash""#) }
