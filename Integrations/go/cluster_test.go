@@ -150,7 +150,7 @@ func TestAgentOfLargeCluster(t *testing.T) {
 }
 
 func TestLeaderCrash(t *testing.T) {
-	c := Start(t, Config{Servers: 3})
+	c := Start(t, Config{Servers: 3, AllowInconclusive: true})
 	c.Clock.Pause()
 	old := c.Leader()
 	if crash := c.Inject(Crash("leader")); !slices.Equal(crash.Agents, []string{old}) || c.Leader() != "" {

@@ -147,6 +147,10 @@ type evidence struct {
 // Inject injects a fault. It lasts until it is undone, or for the lifetime from [Fault.For].
 func (c *Control) Inject(fault Fault) *Injection {
 	c.t.Helper()
+	if _, ok := fault[misplacedTimes]; ok {
+		c.t.Fatalf("fakeconsul: Times needs a wire rule, such as Respond, not %v. Use For to limit its time.", fault["kind"])
+	}
+
 	injection := &Injection{control: c}
 	c.must(http.MethodPost, "/faults", fault, injection)
 

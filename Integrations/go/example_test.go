@@ -25,6 +25,7 @@ func ExampleStart() {
 	if cluster.WaitForLeader(t.Context()) == old {
 		t.Error("no other server has taken over")
 	}
+	discover(cluster.Addr, "web") // your code
 }
 
 func ExampleControl_Requests() {

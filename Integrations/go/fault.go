@@ -4,7 +4,6 @@ package fakeconsul
 
 import (
 	"encoding/json"
-	"fmt"
 	"maps"
 	"reflect"
 	"time"
@@ -45,8 +44,12 @@ func formatDurations(value any) any {
 	return value
 }
 
-// With returns a copy of the fault with one more field.
+// With returns a copy of the fault with one more field. For a wire rule, it can be a field of the rule.
 func (f Fault) With(field string, value any) Fault {
+	if rule, ok := f["rule"].(map[string]any); ok && field != "kind" && field != "rule" && field != "for" {
+		field, value = "rule", map[string]any(Fault(rule).With(field, value))
+	}
+
 	changed := Fault{}
 	maps.Copy(changed, f)
 	changed[field] = value
@@ -60,12 +63,14 @@ func (f Fault) For(lifetime time.Duration) Fault {
 
 // Times returns a copy of a wire rule, such as [Respond], [Delay] or [Reset], that applies to at most this many requests.
 func (f Fault) Times(count int) Fault {
-	rule, ok := f["rule"].(map[string]any)
-	if !ok {
-		panic(fmt.Sprintf("fakeconsul: Times needs a wire rule, such as Respond, not %v. Use For to limit its time.", f))
+	if f["kind"] != "wire" {
+		return f.With(misplacedTimes, count)
 	}
-	return f.With("rule", map[string]any(Fault(rule).With("count", count)))
+	return f.With("count", count)
 }
+
+// misplacedTimes is the field by which Inject recognizes a call of Times on another kind of fault.
+const misplacedTimes = "times"
 
 // Crash kills processes, as kill -9 does. They start again when the fault is undone.
 func Crash(selector string) Fault {

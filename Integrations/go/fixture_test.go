@@ -95,12 +95,14 @@ func TestResponsesAreChangedOnceOrForAWhile(t *testing.T) {
 }
 
 func TestTimesNeedsAWireRule(t *testing.T) {
-	defer func() {
-		if message := fmt.Sprint(recover()); !strings.Contains(message, "needs a wire rule") {
-			t.Errorf("got %s", message)
-		}
-	}()
-	Crash("leader").Times(1)
+	expectFailure(t, func(t testing.TB) { Start(t, Config{}).Inject(Crash("leader").Times(1)) }, "needs a wire rule")
+}
+
+func TestWithSetsAFieldOfAWireRule(t *testing.T) {
+	c := Start(t, Config{})
+	c.Inject(Respond("/v1/kv/*", 503, "busy").With("count", 1))
+	expectResponse(t, c, "GET", "/v1/kv/color", "", 503, "busy")
+	expectResponse(t, c, "GET", "/v1/kv/color", "", 404, "")
 }
 
 func TestRequestsAreMatchedByHeadersAndBodies(t *testing.T) {
@@ -174,7 +176,7 @@ func TestFaultNeedsAClient(t *testing.T) {
 
 func TestMajorityIncludesTheLeader(t *testing.T) {
 	for _, seed := range []uint64{10, 11, 13, 19} {
-		c := Start(t, Config{Servers: 3, Seed: seed})
+		c := Start(t, Config{Servers: 3, Seed: seed, AllowInconclusive: true})
 		if leader := c.Leader(); !slices.Contains(c.Inject(Crash("majority")).Agents, leader) {
 			t.Errorf("seed %d spares the leader %s", seed, leader)
 		}

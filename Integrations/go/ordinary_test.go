@@ -3,16 +3,21 @@
 package fakeconsul
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 )
 
-// testTwins checks that a test passes for the correct app without any output, and fails for the broken one.
+// loadedData matches a line that says what a seed folder has become.
+var loadedData = regexp.MustCompile(`fake-consul: seed data: loaded .*`)
+
+// testTwins checks that a test passes for the correct app without a warning, and fails for the broken one.
 func testTwins(t *testing.T, reason string, test func(t testing.TB, isBroken bool)) {
 	t.Parallel()
-	if r := record(t, func(t testing.TB) { test(t, false) }); r.failed || r.output.Len() > 0 {
+	r := record(t, func(t testing.TB) { test(t, false) })
+	if r.failed || strings.TrimSpace(loadedData.ReplaceAllString(r.output.String(), "")) != "" {
 		t.Errorf("the test of the correct app printed:\n%s", &r.output)
 	}
 	expectFailure(t, func(t testing.TB) { test(t, true) }, reason)

@@ -75,12 +75,13 @@ struct FakeConsulTraitTests {
 
     @Suite(.serialized, .fakeConsul(servers: 3, clients: 1, clock: .manual, shared: true))
     struct InSuiteWithOutages {
-        @Test(arguments: 1...3)
-        func everyTest_startsWithAWorkingCluster(_: Int) async throws {
+        @Test(arguments: [AgentSelector.majority, "c1", .all, .leader])
+        func everyTest_startsWithAWorkingCluster(victims: AgentSelector) async throws {
             let consul = try FakeConsul.current
             await expectNotEqual(consul.leader, nil)
-            try await consul.kv.put("k", "v")
-            try await consul.inject(.crash(.majority))
+            await expect(!(consul.diagnostics ?? "").contains("crash"))
+            try await expectEqual(consul.agent("c1").send("GET", "/v1/kv/k").status, 404)
+            try await consul.inject(.crash(victims))
         }
     }
 

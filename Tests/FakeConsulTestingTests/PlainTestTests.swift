@@ -39,7 +39,7 @@ struct PlainTestTests {
         let consul = try FakeConsul.current
         try await consul.register(.init("web"))
         let session = try await consul.sessions.create()
-        try await consul.inject(.crash(consul.servers[0]))
+        try await consul.inject(.crash(consul.servers[0]), allowsInconclusive: true)
         try await consul.advance(by: .seconds(60))
 
         expectEqual(consul.url, consul.clients[0].url)
@@ -192,7 +192,7 @@ struct PlainTestTests {
 
     // MARK: The code under test
 
-    @Test(arguments: [Fault.pause("c1"), .partition([["c1"]]), .slow(.all, latency: .seconds(1))], [true, false])
+    @Test(arguments: [Fault.pause("c1"), .crash(.leader), .slow(.all, latency: .seconds(1))], [true, false])
     func fault_isInconclusive_ifNoClientUsesTheSimulation(fault: Fault, hasClient: Bool) async throws {
         do {
             try await withFakeConsul(servers: 3, clients: 1, seed: 1, clock: .manual) { consul in
@@ -205,6 +205,15 @@ struct PlainTestTests {
             expectEqual(error.code, .inconclusive)
             expect(error.reason, contains: "is created after the simulation has started")
         }
+    }
+
+    @Test(arguments: [(Fault.crash("c1"), 1), (.crash("s2"), 0)])
+    func fault_needsNoClient_ifItClosesAPortThatAClientMayUse(fault: Fault, clients: Int) async throws {
+        let consul = try await withFakeConsul(servers: 3, clients: clients, clock: .manual) { consul in
+            try await consul.inject(fault)
+            return consul
+        }
+        expectEqual(consul.warnings { $0 }, [])
     }
 
     @Test(.fakeConsul(clock: .manual))

@@ -7,11 +7,11 @@ import Testing
 @Test(.fakeConsul(servers: 3, clients: 1))
 func keySurvivesALeaderCrash() async throws {
     let consul = try FakeConsul.current
-    let agent = try consul.agent("c1")  // give agent.url to your own client
-    try await agent.kv.put("color", "blue")
+    try await consul.kv.put("color", "blue")
+    let client = consul.asClient  // or your own client, at consul.url
 
     try await consul.inject(.crash(.leader))
     try await consul.advance(by: .seconds(60))  // virtual time
 
-    #expect(try await agent.kv.get("color")?.text == "blue")
+    #expect(try await client.kv.get("color")?.text == "blue")
 }

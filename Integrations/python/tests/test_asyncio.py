@@ -62,7 +62,7 @@ async def test_an_awaited_condition_times_out(consul_agent, condition):
 
 
 @pytest.mark.asyncio
-@pytest.mark.fake_consul(paused=True)
+@pytest.mark.fake_consul(paused=True, allow_inconclusive=True)
 async def test_awaited_waits_let_other_tasks_run(consul_cluster):
     def advance():
         consul_cluster.clock.advance("5s")

@@ -68,7 +68,7 @@ def test_the_setup_is_visible_at_once_and_is_no_client():
 
 @pytest.mark.parametrize("seed", range(12))
 def test_a_key_is_read_from_the_new_leader(seed):
-    with fake_consul.start(servers=3, paused=True, seed=seed) as sim:
+    with fake_consul.start(servers=3, paused=True, seed=seed, allow_inconclusive=True) as sim:
         sim.kv["color"] = "blue"
         sim.faults.crash("leader")
         with pytest.raises(FakeConsulError, match="no leader"):
@@ -106,7 +106,7 @@ def test_keys_are_listed_only_if_acls_hide_none(consul_agent, anonymous):
 
 
 @each(KV_CALLS)
-@pytest.mark.fake_consul(servers=3, paused=True)
+@pytest.mark.fake_consul(servers=3, paused=True, allow_inconclusive=True)
 def test_a_call_without_a_quorum_raises(consul_agent, call):
     consul_agent.kv["color"] = "blue"
     consul_agent.faults.crash("followers")
@@ -143,7 +143,7 @@ def test_clear_does_not_stop_at_a_key_that_has_disappeared(consul_agent):
     assert list(consul_agent.kv) == []
 
 
-@pytest.mark.fake_consul(servers=3, paused=True)
+@pytest.mark.fake_consul(servers=3, paused=True, allow_inconclusive=True)
 def test_a_request_that_waits_for_a_paused_clock_times_out(consul_agent, monkeypatch):
     monkeypatch.setattr(fake_consul._cluster, "AGENT_TIMEOUT", 0.1)
     consul_agent.faults.crash("followers")

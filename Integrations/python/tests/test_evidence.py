@@ -51,14 +51,20 @@ def test_an_upper_limit_is_inconclusive_if_the_port_was_closed(consul_cluster):
     consul_cluster.journal.verify(at_most_per_second=5)
 
 
+def test_a_rule_can_match_the_body(consul_agent):
+    consul_agent.faults.wire(actions.respond(500), body="red")
+    assert consul.Consul().kv.put("color", "blue")
+    with pytest.raises(consul.ConsulException):
+        consul.Consul().kv.put("color", "red")
+
+
 def test_a_rule_that_was_never_applied_is_inconclusive(consul_agent):
     with pytest.raises(InconclusiveError, match="never applied"):
         with consul_agent.faults.wire(actions.reset(), path="/v1/kv", lifetime="1h"):
             consul.Consul().kv.get("a")
             consul_agent.clock.advance("1h")
-    with pytest.warns(match="not visible"):
-        with consul_agent.faults.fail("connection-refused"), pytest.raises(OSError):
-            consul.Consul().kv.get("a")
+    with consul_agent.faults.fail("connection-refused"), pytest.raises(OSError):
+        consul.Consul().kv.get("a")
     with consul_agent.faults.fail("txn-conflict", allow_inconclusive=True):
         pass
 
@@ -161,7 +167,7 @@ def test_a_fault_needs_a_client_only_by_the_end_of_the_test(pytester):
 
 @pytest.mark.parametrize("seed", [10, 11, 13, 19])
 def test_the_majority_includes_the_leader(seed):
-    with start(servers=3, seed=seed) as simulation:
+    with start(servers=3, seed=seed, allow_inconclusive=True) as simulation:
         leader = simulation.leader
         assert leader in simulation.faults.crash("majority").agents
 

@@ -27,6 +27,7 @@ def send(sim: FakeConsul, method: str, path: str) -> int:
     return connection.getresponse().status
 
 
+@pytest.mark.fake_consul(allow_inconclusive=True)
 def test_a_cluster_survives_leader_loss(consul_cluster):
     consul_cluster.kv["config/color"] = "blue"
     with consul_cluster.faults.crash("leader") as crash:
@@ -101,7 +102,7 @@ def test_a_deployment_gives_an_instance_a_new_address(consul_agent):
     assert after.process == "running" and after.address != before.address
 
 
-@pytest.mark.fake_consul(servers=3)
+@pytest.mark.fake_consul(servers=3, allow_inconclusive=True)
 def test_the_last_server_is_recovered(consul_agent):
     consul_agent.faults.crash("s2,s3")
     consul_agent.faults.recover("s1")

@@ -82,6 +82,7 @@ extension ConsulAPI {
     /// The call succeeds even if the agent cannot update the catalog yet, as it does in Consul.
     ///
     /// - Throws: `invalidArgument` if a service without an ID of its own would replace one at another address or port.
+    ///   Inside `simulate`, it is replaced.
     public func register(_ service: FakeConsul.Service, filePath: String = #filePath, line: Int = #line) async throws {
         try await called(at: filePath, line) {
             try await transport.checkReplacesNoOtherInstance(service)
@@ -179,7 +180,8 @@ extension ConsulAPI {
 extension FakeConsul.Transport {
     /// Consul would silently replace that instance, so the test would have one less than it has registered.
     fileprivate func checkReplacesNoOtherInstance(_ service: FakeConsul.Service) async throws {
-        guard service.id == service.name, isUsedByTest else { return }
+        // Inside `simulate`, a variation may have changed the address or the port.
+        guard service.id == service.name, isUsedByTest, consul.loop.simulation == nil else { return }
 
         let other = await consul.run { [agent] consul in
             let agents = consul.host.world.cluster.agents.filter { agent == nil || $0.number == agent }

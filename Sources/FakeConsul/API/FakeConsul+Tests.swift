@@ -130,14 +130,25 @@ extension FakeConsul {
             }
             try await advance(.by(.seconds(2)), .keep, limit: nil)
         }
+
         try runningHost().perform(.clearJournal)
+        host.world.recordTimeline(listsInProcessClients: true)
     }
 
     private static let maxRecoveryTime = Duration.seconds(600)
 
     /// True if the cluster works, and can survive the next crash. A server that was down returns without its vote.
     private var hasRecovered: Bool {
-        cluster.agents.allSatisfy { !$0.isServer || $0.isVoter && host.hasReadyLeader(in: $0.datacenter) }
+        let agents = cluster.agents
+        let servers = agents.filter(\.isServer)
+        guard servers.allSatisfy({ $0.isVoter && host.hasReadyLeader(in: $0.datacenter) }) else { return false }
+
+        // An agent that has restarted must find the servers again.
+        return agents.allSatisfy { agent in
+            let alive = agent.members.filter { $0.status == .alive }.map(\.name)
+            return agent.members.isEmpty
+                || servers.allSatisfy { $0.datacenter != agent.datacenter || alive.contains($0.node) }
+        }
     }
 
     /// Reports on that test, and undoes its faults.

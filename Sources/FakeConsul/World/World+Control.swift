@@ -271,7 +271,13 @@ extension World {
     /// rules for evidence.
     private var lacksClient: Bool {
         let journal = cluster.journal
-        return journal.exposure.total.requests == 0 && !journal.coverage.hasHadClosedPort && !journal.hasAllRefusals
+        guard journal.exposure.total.requests == 0, !journal.hasAllRefusals else { return false }
+
+        // Applications only talk to servers if the cluster has no client agents.
+        let usesServers = cluster.agents[cluster.defaultAgent].identity.isServer
+        return journal.coverage.everClosed.allSatisfy {
+            !usesServers && cluster.agents.indices.contains($0) && cluster.agents[$0].identity.isServer
+        }
     }
 
     private func notingLackOfClient(in state: FaultState) -> FaultState {

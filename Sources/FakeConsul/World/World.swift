@@ -596,6 +596,7 @@ package final class World {
             journal: cluster.journal,
             agents: agents,
             instances: cluster.instances.all.map(\.name),
+            defaultAgent: cluster.defaultAgent,
             routes: Self.routePatterns,
             now: cluster.now
         )

@@ -198,6 +198,10 @@ package final class RunningScenario {
 
     private func startCodeUnderTest() {
         testbed.journal.setCapacity(Self.journalCapacity)
+        for case .journal(let match, _) in scenario.expectations.map(\.assertion) where match.request.needsContents {
+            testbed.journal.keepContents()
+        }
+
         recorder = testbed.recordTimeline()
         recorder?.secrets.addAll(of: scenario)
         tracker = RequestTracker(self)

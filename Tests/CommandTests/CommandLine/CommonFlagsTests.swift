@@ -24,6 +24,7 @@ struct CommonFlagsTests {
         "rules.yml": "groups:\n- name: a\n  rules:\n  - alert: Down\n    expr: up == 0\n",
         "server.hcl": ProductionFiles.consulHCL,
         "client.hcl": ProductionFiles.client,
+        "services.sh": #"fake-consul catalog services -token "$CONSUL_SIM_MANAGEMENT_TOKEN""#,
         "slow.json": #"{"performance": {"raft_multiplier": 7}}"#,
         "source.json": #"{"Nodes": [{"Node": "alpha", "Role": "server", "Services": [{"Service": "db"}]}]}"#,
     ]
@@ -41,7 +42,7 @@ struct CommonFlagsTests {
 
     @Test(arguments: commands + ["run"])
     func productionFiles_work_andNothingInThemIsTouched(command: String) async throws {
-        let rest = command == "run" ? "-- fake-consul catalog services" : "-seed 1"
+        let rest = command == "run" ? "-- sh services.sh" : "-seed 1"
         let outcome = try await run("\(command) -config-file server.hcl -config-file client.hcl \(rest)")
         expect(outcome.errors, contains: "servers use server.hcl; client agents use client.hcl. Replaced")
         expect(outcome.output + outcome.errors, contains: command == "run" ? "exporter" : "raft_multiplier 1")

@@ -142,7 +142,7 @@ struct FakeConsulClockTests {
                 }
 
                 try await consul.register(.init("web"))
-                let crash = try await consul.inject(.crash(.leader))
+                let crash = try await consul.inject(.crash(.leader), allowsInconclusive: true)
                 if servers == 1 {
                     await crash.undo()
                 }

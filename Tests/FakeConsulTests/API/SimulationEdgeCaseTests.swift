@@ -150,7 +150,7 @@ struct SimulationEdgeCaseTests {
 
     @Test func failureModeFromBefore_isRejected() async throws {
         try await withFakeConsul { consul in
-            try await consul.inject(.fail(.indexGoesBack))
+            try await consul.inject(.fail(.indexGoesBack), allowsInconclusive: true)
             await expectEqual(errorCode { try await consul.simulate { _ in } }, .invalidArgument)
         }
     }

@@ -139,7 +139,7 @@ struct SimulationEvidenceTests {
             try await expect(require(outage.state?.warning), contains: "no request failed")
 
             let refusal = try await consul.inject(.fail(.connectionRefused))
-            try await expect(require(refusal.state?.warning), contains: "not visible")
+            try await expectNil(require(refusal.state).warning)
         }
     }
 

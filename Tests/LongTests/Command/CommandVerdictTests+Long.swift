@@ -39,7 +39,7 @@ extension CommandVerdictTests {
             ("fail acl-not-found; sim undo f1", .inconclusive, "INCONCLUSIVE: f1"),
             ("fail acl-not-found; sim undo -allow-inconclusive f1", .passed, "INCONCLUSIVE: f1"),
             ("fail acl-not-found; sim heal", .passed, "Warning: f1"),
-            ("fail connection-refused; sim undo f1", .passed, "Warning: f1"),
+            ("fail connection-refused; sim undo f1", .passed, "Undone: f1"),
             (
                 #"fail acl-not-found; sim fail rate-limit; "$0" kv get a; sim undo f2"#, .inconclusive,
                 "the earlier rule"

@@ -404,6 +404,8 @@ class Faults:
         method: str | None = None,
         path: str | None = None,
         query: Query | None = None,
+        headers: dict[str, str] | None = None,
+        body: str | None = None,
         agent: str | None = None,
         client: str | None = None,
         token: str | None = None,
@@ -417,8 +419,9 @@ class Faults:
     ) -> Fault:
         """Adds a wire rule: `wire(actions.reset(), method="GET", path="/v1/kv/*")`.
 
-        A request must match all arguments, and `*` in a path is a wildcard. All matching rules
-        apply in order, until one replaces the response or breaks the connection.
+        A request must match all arguments. `*` in a path is a wildcard, and `body` is a text that
+        the request's body contains. All matching rules apply in order, until one replaces the
+        response or breaks the connection.
 
         The rule skips the first `after` requests, then applies with `probability`, at most `count`
         times. If it replaces Consul's response, the request is not executed unless
@@ -429,6 +432,8 @@ class Faults:
             "method": method,
             "path": path,
             "query": query,
+            "headers": headers,
+            "body": body,
             "agent": agent,
             "client": client,
             "token": token,

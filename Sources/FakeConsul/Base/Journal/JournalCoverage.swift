@@ -9,8 +9,8 @@ struct JournalCoverage {
     private(set) var socketReceivers: Set<Int> = []
     /// True if requests have arrived while the clock was paused, so that the time between them is missing.
     var wasClockPaused = false
-    /// True if any port has been closed, even before the journal was cleared.
-    private(set) var hasHadClosedPort = false
+    /// The receivers whose ports have ever been closed, even before the journal was cleared.
+    private(set) var everClosed: Set<Int> = []
     /// The periods in which each receiver's port was closed, oldest first.
     private var closures: [Int: [Closure]] = [:]
 
@@ -39,7 +39,7 @@ struct JournalCoverage {
         guard isClosed != wasClosed else { return }
 
         if isClosed {
-            hasHadClosedPort = true
+            everClosed.insert(receiver)
             periods.append(Closure(start: now))
         } else {
             periods[periods.count - 1].end = now

@@ -201,7 +201,9 @@ extension JournalReader {
         return "\(summary), and a client with real timers misses such time. \(advice)"
     }
 
-    /// Returns the closed ports at which requests may have been missed, by whether a client is known to use them.
+    /// Returns the closed ports at which requests may have been missed, by whether a client uses them.
+    ///
+    /// A client may have tried the default agent in vain, before it has turned to another one.
     private func closedPorts(in match: JournalMatch) -> (used: [Int], unused: [Int]) {
         // A refused connection has no status.
         guard match.statuses == nil, match.dnsStatus == nil else { return ([], []) }
@@ -221,7 +223,7 @@ extension JournalReader {
         let called = Set(clientRecords(JournalMatch(match.request)).map { $0.agent })
         let isNamed = match.request.agent != nil
         let relevant = closed.filter { $0 < Self.firstInstance || isNamed || called.contains($0) }
-        let used = isNamed ? Set(relevant) : coverage.socketReceivers
+        let used = isNamed ? Set(relevant) : coverage.socketReceivers.union([defaultAgent])
         return (relevant.filter { used.contains($0) }, relevant.filter { !used.contains($0) })
     }
 

@@ -11,6 +11,8 @@ struct JournalReader {
     let agents: [AgentName]
     /// The names of the service instances, whose numbers follow `firstInstance`.
     var instances: [String] = []
+    /// The agent whose address a test's clients get.
+    let defaultAgent: Int
     /// The paths of Consul's routes. One that ends with a slash is a prefix.
     let routes: [String]
     var now = Instant.latest

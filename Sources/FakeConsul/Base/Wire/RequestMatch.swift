@@ -86,7 +86,7 @@ public struct RequestMatch: Hashable, Sendable {
     }
 
     /// True if the filter looks at more of a request than the journal's record has.
-    var needsContents: Bool { !headers.isEmpty || body != nil }
+    package var needsContents: Bool { !headers.isEmpty || body != nil }
 
     func matches(_ context: RequestContext) -> Bool {
         if let method, !method.equalsIgnoringASCIICase(context.method) {

@@ -143,7 +143,9 @@ final class ClientMonitor {
             recordActivity()
             lastTraffic = loop.now
             failureCount += hasFailed ? 1 : 0
-            countRepetition(of: request.record, hasFailed: hasFailed)
+            if !hasWaited {
+                countRepetition(of: request.record, hasFailed: hasFailed)
+            }
         }
     }
 

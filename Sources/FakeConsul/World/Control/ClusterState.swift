@@ -286,16 +286,14 @@ package struct FaultState: Hashable, Sendable, JSONConvertible, JSONWritable {
         return lackOfEffect.map { .inconclusive("\(id) (\(summary)) \($0)") }
     }
 
-    /// The reason why it is unknown whether the fault has affected a client, if that was its purpose.
+    /// The reason why it is unknown whether the fault has affected a client, if that was its purpose. As after a crash,
+    /// a closed port gets none, because no test could avoid it.
     package var warning: String? {
-        guard needsEvidence, verdict == nil else { return nil }
-
-        let reason =
-            hidesRefusals ? "connections that a real port refuses are not visible" : "no request failed or was delayed"
-        return "\(id) (\(summary)) may have affected no client: \(reason)"
+        guard needsEvidence, verdict == nil, !hidesRefusals else { return nil }
+        return "\(id) (\(summary)) may have affected no client: no request failed or was delayed"
     }
 
-    /// True if the fault has a verdict or a warning.
+    /// True if the fault is meant to affect requests.
     var needsEvidence: Bool { applied != nil || exposure != nil || missingTarget != nil || scheduleVerdict != nil }
 
     private var lackOfEffect: String? {

@@ -15,6 +15,11 @@ package final class JournalInspector {
         cluster.journal.resize(to: count)
     }
 
+    /// Makes the journal keep the headers and bodies of real clients' requests.
+    package func keepContents() {
+        cluster.journal.contents = cluster.journal.contents ?? RequestLog()
+    }
+
     /// Leaves simulated clients out of checks and counts from now on, because other code is under test.
     package func excludeSimulatedClients() {
         cluster.journal.testsSimulatedClients = false

@@ -128,6 +128,16 @@ struct JournalEvidenceTests {
         try expectEqual(verdict(#"{"at_least":1}"#, in: world).name, "passed")
     }
 
+    @Test func closedPort_ofTheDefaultAgent_counts_ifTheClientHasTurnedToAnother() throws {
+        let world = try TestWorld(servers: 3, clients: 2)
+        try world.inject(.crash("c1"))
+        world.advance(by: .seconds(1))
+        var request = TestWorld.request("GET", "/v1/agent/services")
+        request.remoteAddress = "127.0.0.1:50000"
+        _ = world.submit(request, to: world["c2"].number)
+        try expectEqual(verdict(#"{"at_most":5}"#, in: world).name, "inconclusive")
+    }
+
     @Test(arguments: [Fault.crash("c1"), .fail(.connectionRefused)])
     func refusedConnections_count_withoutASocket(fault: Fault) async throws {
         let report = try await simulate(.init(servers: 3, clients: 1)) { sim in

@@ -269,9 +269,15 @@ struct SimDocumentEndpointTests {
             ("DELETE", "/sim/v1/faults", ""),
         ]
 
+        let withoutEffect = [
+            ("POST", "/sim/v1/faults", #"{"kind":"fail","name":"no-leader"}"#),
+            ("GET", "/v1/agent/services", ""),
+            ("DELETE", "/sim/v1/faults", ""),
+        ]
+
         // The crash of an agent would make its restart impossible.
         let possible = orders.filter { !$0.2.contains("leave") && !$0.2.contains(#""kind":"crash""#) }
-        for (method, path, body) in wire + others + possible + others {
+        for (method, path, body) in [wire, others, possible, others, withoutEffect].joined() {
             let answered = world.send(method, path, body, at: "c1", within: .seconds(2))
             guard let response = answered, response.status == 200, path.hasPrefix("/sim/") else { continue }
             let responses = try require(Self.described(HTTPMethod(method), path)?["responses"]?["200"]?["content"])
