@@ -44,7 +44,7 @@ package final class World {
     /// The reason why the catalog was not that of a copy's source or of the seed data at that time, or why a watch
     /// could not start, if any.
     package private(set) var startError: String?
-    /// What the world has loaded from its seed data and what it has skipped, as lines for the user.
+    /// A summary for the user, line by line, of the seed data that was loaded and the files that were skipped.
     package let seedDataSummary: [String]
     /// Receives every input before it takes effect.
     private(set) var recorder: Recorder?

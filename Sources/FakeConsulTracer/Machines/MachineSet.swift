@@ -183,7 +183,7 @@ final class MachineSet: MachineDisks {
             // because that line hides DNS errors in Go 1.19.
             return "nameserver 127.0.0.1\n" + (name.contains(".") ? "search .\n" : "")
         case "/etc/hosts":
-            // As on a real machine, these names don't depend on the local agent.
+            // Machine names are listed here, so they resolve even if the local agent is down, as on a real machine.
             let agents = ([agent] + tracer.testbed.agents.indices.prefix(Self.maxHosts)).unique
             let lines = (agents.map(network.machine) + network.declaredHosts).map { "\($0.address) \($0.name)\n" }
             return lines.joined() + Self.realHosts

@@ -26,7 +26,7 @@ public struct AgentSelector: Hashable, Sendable {
         case client
         /// All agents.
         case all
-        /// As many random followers as the cluster can lose without losing its quorum.
+        /// The largest number of followers that can fail while the cluster keeps its quorum. They are chosen at random.
         case minority
         /// The leader, and the followers that are not in `minority`. Within one fault, the two never overlap.
         case majority
@@ -70,7 +70,8 @@ public struct AgentSelector: Hashable, Sendable {
     public static let client = AgentSelector(.client)
     /// All agents.
     public static let all = AgentSelector(.all)
-    /// As many random followers as the cluster can lose and keep its quorum: one of three servers, or two of five.
+    /// The largest number of followers that can fail while the cluster keeps its quorum, chosen at random. That is one
+    /// of three servers, or two of five.
     public static let minority = AgentSelector(.minority)
     /// The leader, and the followers that are not in ``minority``. Within one fault, the two never overlap.
     public static let majority = AgentSelector(.majority)

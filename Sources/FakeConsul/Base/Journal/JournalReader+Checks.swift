@@ -203,7 +203,7 @@ extension JournalReader {
 
     /// Returns the closed ports at which requests may have been missed, by whether a client uses them.
     ///
-    /// A client may have tried the default agent in vain, before it has turned to another one.
+    /// The default agent always counts as used: a client may have failed to connect to it, and then used another agent.
     private func closedPorts(in match: JournalMatch) -> (used: [Int], unused: [Int]) {
         // A refused connection has no status.
         guard match.statuses == nil, match.dnsStatus == nil else { return ([], []) }

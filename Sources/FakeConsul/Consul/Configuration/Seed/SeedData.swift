@@ -42,8 +42,9 @@ struct SeedData: Sendable {
     let files: [File]
     /// A note for each of the folder's other files.
     var skipped: [String] = []
-    /// What the files have become, and notes about those that may not have the intended effect.
+    /// The keys, services and other items that were loaded from the files.
     var items: [Item] = []
+    /// Warnings about files that may not have the intended effect.
     var notes: [String] = []
     /// Tells the user about a file that may not have the intended effect.
     var printNote: @Sendable (String) -> Void = { _ in }
