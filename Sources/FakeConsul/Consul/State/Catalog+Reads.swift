@@ -41,14 +41,7 @@ extension Catalog {
     func serviceNodes(_ name: String, tags: [String]? = nil, watch: inout WatchSet) -> Instances {
         watch.insert(.instances(name.lowercased()))
         let all = instances(of: name)
-        if all.isEmpty {
-            watch.insert(
-                .records(
-                    .services,
-                    prefix: servicesByName.watchedPrefix(of: CatalogKey.of(name))
-                )
-            )
-        }
+        watchNeighbours(ofMissing: name, watch: &watch)
 
         let found = tags.map { tags in all.filter { $0.value.service.hasTags(tags) } } ?? all
         return CatalogResult(
@@ -59,11 +52,26 @@ extension Catalog {
 
     /// Returns the Connect instances of a service. As in Consul, the index is the service's, not that of its proxies.
     func connectServiceNodes(_ name: String, watch: inout WatchSet) -> Instances {
-        watch.insert(.connectInstances(name.lowercased()))
+        watchConnectInstances(of: name, watch: &watch)
         let gateways = gatewayInstances(of: name, kind: .terminatingGateway, watch: &watch)
         let found = connectInstances(of: name) + gateways.value
         let own = index(ofService: name, exists: !found.isEmpty, withChecks: false)
         return CatalogResult(index: max(gateways.index, own), value: found)
+    }
+
+    /// If a service has no instances, makes a blocking query watch the services with similar names, as Consul does.
+    func watchNeighbours(ofMissing name: String, watch: inout WatchSet) {
+        guard watch.isRecording, !watch.isSubscription, !hasInstances(of: name) else { return }
+        watch.insert(.records(.services, prefix: servicesByName.watchedPrefix(of: CatalogKey.of(name))))
+    }
+
+    /// Watches a service's Connect instances. If it has none, a blocking query also watches those of similar names.
+    private func watchConnectInstances(of name: String, watch: inout WatchSet) {
+        watch.insert(.connectInstances(name.lowercased()))
+        guard watch.isRecording, !watch.isSubscription, !hasConnectInstances(of: name) else { return }
+
+        let prefix = servicesByConnectName.watchedPrefix(of: CatalogKey.of(name))
+        watch.insert(.records(.servicesByConnectName, prefix: prefix))
     }
 
     /// Returns the index of a service's instances (`maxIndexAndWatchChForService`). If there are none, this is the
@@ -113,6 +121,16 @@ extension Catalog {
 
     /// The minimum length of an ID prefix.
     private static let minIDLength = 2
+}
+
+extension WatchSet {
+    /// Watches the health of a service. A blocking query watches only the service's index (`checkServiceNodesTxn`).
+    mutating func insertHealth(of service: String) {
+        guard isRecording else { return }
+        let name = service.lowercased()
+        let key: WatchKey = isSubscription ? .service(name) : .serviceIndex(name)
+        insert(key)
+    }
 }
 
 extension NodeService {
@@ -179,14 +197,14 @@ extension Catalog {
     /// Returns the Connect instances of a service with their nodes and checks: proxies, native instances and
     /// terminating gateways. The index is the highest among the services that they are registered under.
     func checkConnectServiceNodes(_ name: String, watch: inout WatchSet) -> Health {
-        watch.insert(.connectInstances(name.lowercased()))
+        watchConnectInstances(of: name, watch: &watch)
         let gateways = gatewayInstances(of: name, kind: .terminatingGateway, watch: &watch)
         let records = connectInstances(of: name) + gateways.value
         var index = gateways.index
 
         for record in records {
             let service = record.value.service.name
-            watch.insert(.service(service.lowercased()))
+            watch.insertHealth(of: service)
             index = max(index, self.index(ofService: service, exists: true, withChecks: true))
         }
 
@@ -210,7 +228,14 @@ extension StateStore {
         tags: [String]? = nil,
         watch: inout WatchSet
     ) -> Catalog.Health {
-        watch.insert(.service(name.lowercased()))
+        // With tags, Consul watches the instances, their nodes and their checks instead of the service's index.
+        if tags == nil {
+            watch.insertHealth(of: name)
+        } else {
+            watch.insert(.service(name.lowercased()))
+        }
+
+        catalog.watchNeighbours(ofMissing: name, watch: &watch)
         return catalog.result(for: name, health(ofService: name), withTags: tags)
     }
 

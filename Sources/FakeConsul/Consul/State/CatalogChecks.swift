@@ -8,7 +8,7 @@ extension StateStore {
         let existing = catalog.check(check.id, onNode: check.node)?.value
         let isChanged = try catalog.ensure(&check, over: existing, index: index)
         if isChanged {
-            touchServices(of: check)
+            touchServicesAndIndexes(of: check)
         }
         if check.status == .critical {
             invalidateSessions(ofCheck: check.id, onNode: check.node, index: index)
@@ -30,7 +30,7 @@ extension StateStore {
     /// such check.
     func deleteCheck(_ id: String, onNode node: String, index: UInt64) {
         guard let check = catalog.deleteCheck(id, onNode: node, index: index) else { return }
-        touchServices(of: check)
+        touchServicesAndIndexes(of: check)
         touchCheck(check)
         invalidateSessions(ofCheck: check.id, onNode: check.node, index: index)
     }
@@ -56,10 +56,20 @@ extension StateStore {
 
             check.indexes = existing.indexes
             catalog.put(check)
-            touchServices(of: check)
+            touchServicesAndIndexes(of: check)
             touchCheck(existing)
             touchCheck(check)
             return check
+        }
+    }
+
+    /// Wakes the reads of a check's instances, and those of the indexes that the check has raised. The names differ if
+    /// the instance was renamed after the check was registered.
+    private func touchServicesAndIndexes(of check: HealthCheck) {
+        for record in catalog.services(with: check) {
+            let name = record.value.service.name
+            touchService(name)
+            touchIndex(ofService: check.serviceID.isEmpty ? name : check.serviceName)
         }
     }
 

@@ -30,7 +30,7 @@ extension StateStore {
             }
 
             service.indexes.create = existing.service.indexes.create
-            touchInstance(existing.service)
+            touchRecord(of: existing.service)
 
             if existing.service.name != service.name {
                 touchService(existing.service.name)
@@ -86,9 +86,8 @@ extension StateStore {
     private func raiseTableIndexes(for service: NodeService, onNode node: String, to index: UInt64) {
         catalog.indexes.raiseTables(for: service, onNode: node, to: index)
         touch(.table(.services))
-        touch(.record(.services, CatalogKey.of(service.name)))
         touch(.node(node.lowercased()))
-        touchInstance(service)
+        touchRecord(of: service)
     }
 
     /// Deletes an instance with its checks (`deleteServiceTxn`). Does nothing if there is no such instance.
@@ -123,6 +122,7 @@ extension StateStore {
         catalog.indexes.removeService(service.name)
         catalog.indexes.raiseServiceExtinction(to: index)
         touchService(service.name)
+        touchIndex(ofService: service.name)
         freeVirtualIP(of: service.name, index: index)
         catalog.kindNames.remove(service.name, kind: service.kind, index: index)
         touch(.table(.kindNames))
@@ -134,10 +134,24 @@ extension StateStore {
     func raiseServiceIndexAndWake(_ name: String, to index: UInt64) {
         catalog.indexes.raiseService(name, to: index)
         touchService(name)
+        touchIndex(ofService: name)
+    }
+
+    func touchIndex(ofService name: String) {
+        touch(.serviceIndex(name.lowercased()))
     }
 
     func touchService(_ name: String) {
         touch(.service(name.lowercased()))
+    }
+
+    /// Wakes the reads that depend on an instance's own record, including those of missing services with similar names.
+    private func touchRecord(of service: NodeService) {
+        touchInstance(service)
+        touch(.record(.services, CatalogKey.of(service.name)))
+        if let name = service.connectName {
+            touch(.record(.servicesByConnectName, CatalogKey.of(name)))
+        }
     }
 
     /// Wakes reads of a service's instances that don't include checks.

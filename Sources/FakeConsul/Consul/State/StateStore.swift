@@ -225,6 +225,7 @@ struct StateSnapshot: BinaryRecord, Sendable {
 ///
 /// A write touches every key that covers its change: setting `a/b` touches `kvKey("a/b")`, which also wakes reads of a
 /// prefix. A read may watch too much, but never too little. If its index hasn't changed when it wakes, it parks again.
+/// `WakeUpLawTests` checks the keys of reads and writes against each other.
 enum WatchKey: Hashable, Sendable {
     case kvKey(KVKey)
     /// All keys with a prefix. Only reads use this.
@@ -234,6 +235,9 @@ enum WatchKey: Hashable, Sendable {
     case node(String)
     /// The health of one service, by its lowercase name: its instances, and their checks and nodes.
     case service(String)
+    /// The index of one service, by its lowercase name. It doesn't always rise together with a change of the service's
+    /// health: renaming an instance leaves the index of the old name as it is, and removing its old check raises it.
+    case serviceIndex(String)
     /// The instances of one service and their nodes, without checks, by lowercase service name.
     case instances(String)
     /// The Connect instances of one service and their nodes, by lowercase service name.
@@ -252,8 +256,8 @@ enum WatchKey: Hashable, Sendable {
 
     enum Table: Hashable, Sendable {
         case kv, nodes, services, checks, sessions, coordinates, gatewayServices
-        /// The secondary indexes of nodes and checks.
-        case nodesByMeta, checksByNode, checksByService, checksByStatus
+        /// The secondary indexes of nodes, services and checks.
+        case nodesByMeta, servicesByConnectName, checksByNode, checksByService, checksByStatus
         case preparedQueries, federationStates, configEntries
         case caRoots, caConfiguration, peerings, imported
         case aclTokens, aclPolicies, aclRoles, aclBindingRules, aclAuthMethods
@@ -266,9 +270,13 @@ struct WatchSet: Sendable {
     private(set) var keys: [WatchKey] = []
     /// False for reads that don't block. They don't need to record keys.
     let isRecording: Bool
+    /// True for a subscription. It follows the changes to its result, whereas a blocking query watches indexes and
+    /// parts of tables.
+    let isSubscription: Bool
 
-    init(isRecording: Bool = true) {
+    init(isRecording: Bool = true, isSubscription: Bool = false) {
         self.isRecording = isRecording
+        self.isSubscription = isSubscription
     }
 
     @inline(__always) mutating func insert(_ key: @autoclosure () -> WatchKey) {

@@ -449,7 +449,8 @@ extension Catalog {
         watch.insert(.table(.gatewayServices))
         var result = Instances(index: 0, value: [])
         for mapping in mesh.gatewayServices.gateways(of: name) where mapping.gatewayKind == kind {
-            watch.insert(.service(mapping.gateway.lowercased()))
+            watch.insertHealth(of: mapping.gateway)
+            watchNeighbours(ofMissing: mapping.gateway, watch: &watch)
             let found = instances(of: mapping.gateway)
             let own = index(ofService: mapping.gateway, exists: !found.isEmpty, withChecks: false)
             result.index = max(result.index, mapping.indexes.modify, own)

@@ -326,7 +326,7 @@ final class ParkedQueries {
         guard let server = stream.server.server else { return }
 
         var view = delegate.view(for: read, at: stream.server, on: server, earlierRuns: 0)
-        view.watch = WatchSet()
+        view.watch = WatchSet(isSubscription: true)
 
         if stream.server.requests.acl.isEnabled {
             view.watchTokens()
