@@ -54,6 +54,9 @@ protocol Leader: AnyObject {
     var tokens: AgentTokens { get }
     var random: SeededRandom { get set }
 
+    /// Returns elements in an order in which Consul could take them from a map.
+    func inMapOrder<Element>(_ elements: [Element]) -> [Element]
+
     /// Schedules work. It is dropped if the leadership ends first.
     @discardableResult
     func runAfter(_ delay: Duration, _ work: @escaping () -> Void) -> EventID

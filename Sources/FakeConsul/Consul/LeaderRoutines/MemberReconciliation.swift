@@ -63,7 +63,7 @@ final class MemberReconciliation: LeaderRoutine {
     }
 
     private func reconcileAll() {
-        let members = leader.members
+        let members = leader.inMapOrder(leader.members)
         for member in members {
             reconcile(member.identity, as: member.status)
         }

@@ -443,8 +443,12 @@ extension LocalAgent {
 
     private mutating func evaluate(_ runner: CheckRunner, at now: Instant) {
         let serviceID = runner.type.aliasService
+        // The order decides which of several failing checks the output names.
+        let ids = state.idsOfChecks(inMapOrder: &mapOrders) { entry in
+            entry.check.map { $0.serviceID.isEmpty || $0.serviceID.hasSameBytes(as: serviceID) } ?? false
+        }
         let (status, output) = CheckAlias(node: "", serviceID: serviceID).evaluate(
-            state.allChecks,
+            ids.compactMap { state.check($0) },
             serviceExists: state.services[serviceID] != nil
         )
 

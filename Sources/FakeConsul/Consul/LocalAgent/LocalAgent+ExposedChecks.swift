@@ -14,7 +14,18 @@ extension LocalAgent {
         guard proxy.proxy.expose.checks else { return restoreRoutes(ofChecksBehind: proxy) }
 
         exposed.proxies[id] = proxy.address
-        for var runner in runners.all where runner.serviceID.hasSameBytes(as: id) {
+
+        // Consul assigns the ports from its map of HTTP checks, and then from that of gRPC checks.
+        var ordered: [CheckRunner] = []
+        for kind in [CheckType.Kind.http, .grpc] {
+            ordered += mapOrders.inMapOrder(
+                runners.all.filter { $0.kind == kind },
+                insertedBy: { $0.run.number },
+                where: { $0.serviceID.hasSameBytes(as: id) }
+            )
+        }
+
+        for var runner in ordered {
             guard (try? expose(&runner)) != nil else {
                 return log(.warn, "failed to reroute L7 checks to exposed proxy listener")
             }

@@ -63,7 +63,7 @@ extension LocalAgent {
     }
 
     private mutating func beginNextSync() -> Bool {
-        guard syncs.begin(over: state) else { return false }
+        guard syncs.begin(over: state, using: &mapOrders) else { return false }
         if state.isNodeInSync {
             log(.debug, "Node info in sync")
         }

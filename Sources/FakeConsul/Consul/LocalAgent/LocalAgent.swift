@@ -27,6 +27,8 @@ package struct LocalAgent: Sendable {
     var node: Node
     var antiEntropy: LocalAntiEntropy
     var random: SeededRandom
+    /// The order of the work that Consul takes from its maps of services and checks.
+    var mapOrders: SeededRandom
     var syncs = LocalSyncQueue()
 
     var runners = CheckRunners()
@@ -51,6 +53,7 @@ package struct LocalAgent: Sendable {
         self.settings = settings
         self.node = node
         self.random = random.fork("checks")
+        mapOrders = random.fork("map orders")
         antiEntropy = LocalAntiEntropy(
             every: settings.antiEntropyInterval,
             random: random.fork("anti-entropy")

@@ -21,6 +21,8 @@ struct LocalState: Sendable {
         var isLocallyDefined = false
         /// Registered along with another service, and removed along with it.
         var isSidecar = false
+        /// Higher for entries that were added later. An entry keeps its rank when it is replaced.
+        var rank: UInt64 = 0
     }
 
     struct Check: Sendable {
@@ -35,6 +37,8 @@ struct LocalState: Sendable {
         var hasDeferredSync = false
         /// True if a test has set the status, which then ignores probes until the check is registered again.
         var isPinned = false
+        /// Higher for entries that were added later. An entry keeps its rank when it is replaced.
+        var rank: UInt64 = 0
     }
 
     var checkSettings = AgentConfiguration.Checks(updateInterval: .zero)
@@ -47,9 +51,15 @@ struct LocalState: Sendable {
     private var checkIDs = SortedMap<SortedMap<Bool>>()
     var isNodeInSync = false
     private(set) var signals: [Signal] = []
+    private var lastRank: UInt64 = 0
 
     init(nodeName: String) {
         self.nodeName = nodeName
+    }
+
+    mutating func nextRank() -> UInt64 {
+        lastRank += 1
+        return lastRank
     }
 
     mutating func record(_ signal: Signal) {
@@ -100,6 +110,16 @@ struct LocalState: Sendable {
         (checkIDs[id]?.keys ?? []).compactMap { checks[$0] }.filter { !$0.isDeleted }
     }
 
+    /// Returns the IDs of some services, in an order in which Consul could iterate over its map of services.
+    func idsOfServices(inMapOrder random: inout SeededRandom, where isIncluded: (Service) -> Bool) -> [String] {
+        random.inMapOrder(services.pairs, insertedBy: { $0.value.rank }, where: { isIncluded($0.value) }).map(\.key)
+    }
+
+    /// Returns the IDs of some checks, in an order in which Consul could iterate over its map of checks.
+    func idsOfChecks(inMapOrder random: inout SeededRandom, where isIncluded: (Check) -> Bool) -> [String] {
+        random.inMapOrder(checks.pairs, insertedBy: { $0.value.rank }, where: { isIncluded($0.value) }).map(\.key)
+    }
+
     /// Adds, replaces or removes a check.
     mutating func set(check id: String, to entry: Check?) {
         if let service = checks[id]?.check?.serviceID, var ids = checkIDs[service] {
@@ -126,6 +146,7 @@ struct LocalState: Sendable {
         )
 
         let old = services[service.id]
+        entry.rank = old?.rank ?? nextRank()
         if let known = old?.service {
             entry.isInSync = service.isSame(as: known)
         }
@@ -174,7 +195,9 @@ struct LocalState: Sendable {
         }
 
         var entry = Check(check: check, token: token, isLocallyDefined: isLocallyDefined)
-        if let old = checks[check.id] {
+        let old = checks[check.id]
+        entry.rank = old?.rank ?? nextRank()
+        if let old {
             if let known = old.check {
                 entry.isInSync = check.isSame(as: known)
             }

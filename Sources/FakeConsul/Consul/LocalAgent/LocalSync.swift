@@ -25,7 +25,7 @@ struct LocalWrite: Sendable {
 }
 
 /// One sync, which tries to write each out-of-sync record once: the node, then services, then checks (`consul
-/// agent/local SyncChanges`).
+/// agent/local SyncChanges`). Consul keeps the services and the checks in maps, so their order is random.
 struct LocalSyncRun: Sendable {
     private var isNodePending = true
     private var services: ArraySlice<String>
@@ -33,9 +33,9 @@ struct LocalSyncRun: Sendable {
     private var errors: [String] = []
     private var didNodeFail = false
 
-    init(over state: LocalState) {
-        services = state.services.keys[...]
-        checks = state.checks.keys[...]
+    init(over state: LocalState, using random: inout SeededRandom) {
+        services = state.idsOfServices(inMapOrder: &random) { $0.isDeleted || !$0.isInSync }[...]
+        checks = state.idsOfChecks(inMapOrder: &random) { $0.isDeleted || !$0.isInSync }[...]
     }
 
     mutating func next(in state: inout LocalState, tokens: AgentTokens) -> LocalWrite? {
@@ -203,7 +203,8 @@ extension LocalState {
                 if remoteService.id.hasSameBytes(as: "consul") {
                     continue
                 }
-                services[remoteService.id] = Service(isDeleted: true)
+                let rank = nextRank()
+                services[remoteService.id] = Service(isDeleted: true, rank: rank)
                 continue
             }
             guard !entry.isDeleted, var service = entry.service else { continue }
@@ -234,7 +235,8 @@ extension LocalState {
                 if remoteCheck.id.hasSameBytes(as: HealthCheck.serfHealthID) {
                     continue
                 }
-                checks[remoteCheck.id] = Check(isDeleted: true)
+                let rank = nextRank()
+                checks[remoteCheck.id] = Check(isDeleted: true, rank: rank)
                 continue
             }
             guard !entry.isDeleted, var check = entry.check else { continue }
@@ -286,10 +288,10 @@ struct LocalSyncQueue: Sendable {
         !openTickets.contains(ticket)
     }
 
-    mutating func begin(over state: LocalState) -> Bool {
+    mutating func begin(over state: LocalState, using random: inout SeededRandom) -> Bool {
         guard run == nil, !waiting.isEmpty else { return false }
         origin = waiting.removeFirst()
-        run = LocalSyncRun(over: state)
+        run = LocalSyncRun(over: state, using: &random)
         return true
     }
 

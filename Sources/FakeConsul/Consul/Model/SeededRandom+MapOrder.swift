@@ -20,4 +20,23 @@ extension SeededRandom {
         let start = Int(below(UInt64(Self.smallMapSize)))
         return start < elements.count ? Array(elements[start...]) + Array(elements[..<start]) : elements
     }
+
+    /// Returns some of a map's entries in an order in which Go could iterate over the whole map.
+    ///
+    /// - Parameter rank: returns a number that is higher for entries that were inserted later.
+    mutating func inMapOrder<Entry>(
+        _ entries: [Entry],
+        insertedBy rank: (Entry) -> UInt64,
+        where isIncluded: (Entry) -> Bool
+    ) -> [Entry] {
+        var included = entries.filter(isIncluded)
+        guard included.count > 1 else { return included }
+
+        if entries.count > Self.smallMapSize {
+            shuffle(&included)
+            return included
+        }
+
+        return inMapOrder(entries.sorted { rank($0) < rank($1) }).filter(isIncluded)
+    }
 }

@@ -38,7 +38,7 @@ final class PeeringImport {
             else {
                 return completed(.internal("peering does not exist or has been marked for deletion"))
             }
-            guard let command = next(for: peering, in: server.store) else {
+            guard let command = next(for: peering, in: server.store, peerings.leader.cluster.random) else {
                 if let services {
                     peerings.imported(services, through: id)
                 }
@@ -66,7 +66,7 @@ final class PeeringImport {
     }
 
     /// Returns the next command to propose, or nil if the import is complete.
-    private func next(for peering: Peering, in store: StateStore) -> Command? {
+    private func next(for peering: Peering, in store: StateStore, _ random: RandomStreams) -> Command? {
         let peer = peering.name
         while true {
             if let command = commands.popFirst() {
@@ -94,7 +94,13 @@ final class PeeringImport {
                 }
                 resources = removed.map { .service($0, []) } + resources
             case .service(let name, let instances):
-                let difference = ImportDifference(of: name, instances, from: peer, against: catalog)
+                let difference = ImportDifference(
+                    of: name,
+                    instances,
+                    from: peer,
+                    against: catalog,
+                    using: &random.workOrders
+                )
                 commands = difference.commands[...]
                 possiblyEmptyNodes = difference.unusedNodes
             case .serverAddresses(let addresses):
@@ -107,28 +113,33 @@ final class PeeringImport {
 }
 
 /// The changes that make the instances of an imported service match those in the exporting cluster
-/// (`peerstream/replication.go handleUpdateService`).
+/// (`peerstream/replication.go handleUpdateService`). Consul takes the nodes, their instances and the removed node
+/// checks from maps, so their order is random.
 struct ImportDifference {
     private(set) var commands: [Command] = []
     /// Nodes that have instances here but none left in the exporting cluster.
     private(set) var unusedNodes: [String] = []
     private let peer: String
 
-    init(of service: String, _ received: [CheckServiceNode], from peer: String, against catalog: Catalog) {
+    init(
+        of service: String,
+        _ received: [CheckServiceNode],
+        from peer: String,
+        against catalog: Catalog,
+        using random: inout SeededRandom
+    ) {
         self.peer = peer
         let stored = catalog.health(of: catalog.instances(of: service)).map(\.value)
         let local = Self.byNode(stored)
         let remote = Self.byNode(received)
         var seen: Set<KVKey> = []
 
-        for instance in received {
-            let node = KVKey(instance.node.name)
-            if seen.insert(node).inserted {
-                register(remote[node] ?? [], over: local[node] ?? [])
-            }
+        let nodes = received.map { KVKey($0.node.name) }.filter { seen.insert($0).inserted }
+        for node in random.inMapOrder(nodes) {
+            register(random.inMapOrder(remote[node] ?? []), over: local[node] ?? [])
         }
 
-        remove(stored, except: remote)
+        remove(stored, except: remote, using: &random)
     }
 
     private static func byNode(_ instances: [CheckServiceNode]) -> [KVKey: [CheckServiceNode]] {
@@ -168,7 +179,11 @@ struct ImportDifference {
         .register(RegisterCommand(node: node, service: service, checks: checks, peer: peer))
     }
 
-    private mutating func remove(_ stored: [CheckServiceNode], except received: [KVKey: [CheckServiceNode]]) {
+    private mutating func remove(
+        _ stored: [CheckServiceNode],
+        except received: [KVKey: [CheckServiceNode]],
+        using random: inout SeededRandom
+    ) {
         var nodeChecks: [HealthCheck] = []
         for instance in stored {
             let node = instance.node.name
@@ -197,7 +212,8 @@ struct ImportDifference {
             }
         }
 
-        commands += nodeChecks.map(remove)
+        commands += random.inMapOrder(nodeChecks).map(remove)
+        unusedNodes = random.inMapOrder(unusedNodes)
     }
 
     private func remove(_ check: HealthCheck) -> Command {

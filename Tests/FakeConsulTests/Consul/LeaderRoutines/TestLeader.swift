@@ -68,6 +68,10 @@ final class TestLeader: MeshLeader {
     var primary: any PrimaryDatacenter { primaryDatacenter }
     var primaryMesh: any PrimaryMesh { meshOfPrimary }
 
+    func inMapOrder<Element>(_ elements: [Element]) -> [Element] {
+        random.inMapOrder(elements)
+    }
+
     func runAfter(_ delay: Duration, _ work: @escaping () -> Void) -> EventID {
         queue.schedule(at: now + delay, work)
     }

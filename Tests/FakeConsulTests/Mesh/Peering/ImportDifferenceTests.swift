@@ -86,3 +86,11 @@ struct ImportDifferenceTests {
         expectEqual(difference.unusedNodes, ["m"])
     }
 }
+
+extension ImportDifference {
+    /// Uses a seed that keeps the order of these tests' instances.
+    fileprivate init(of service: String, _ received: [CheckServiceNode], from peer: String, against catalog: Catalog) {
+        var random = SeededRandom(seed: 1)
+        self.init(of: service, received, from: peer, against: catalog, using: &random)
+    }
+}

@@ -77,7 +77,8 @@ extension Cluster {
     }
 
     private func logCoordinates(on leader: Agent, _ server: Server) {
-        let pending = server.pendingCoordinates.sorted { $0.key < $1.key }.map(\.value)
+        // The order decides which updates are discarded if there are too many.
+        let pending = random.workOrders.inMapOrder(server.pendingCoordinates.sorted { $0.key < $1.key }.map(\.value))
         server.pendingCoordinates = [:]
         var remaining = pending.prefix(Self.batchSize * Self.maxBatches)
         while !remaining.isEmpty {

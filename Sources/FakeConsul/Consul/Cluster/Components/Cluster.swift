@@ -240,6 +240,8 @@ final class RandomStreams {
     lazy var responseOrders = root.fork("response orders")
     /// The same for the lists that it stores. They have their own stream, so that reads don't affect the state.
     lazy var storedOrders = root.fork("stored orders")
+    /// The order of the work that a leader takes from a map.
+    lazy var workOrders = root.fork("work orders")
     /// The order in which agents try servers.
     lazy var servers = root.fork("rebalance")
     lazy var remoteServers = root.fork("remote servers")

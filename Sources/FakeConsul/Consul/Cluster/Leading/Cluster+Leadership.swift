@@ -289,6 +289,10 @@ extension Leadership: Leader {
     var commitIndex: LogIndex { server.raft.commitIndex }
     var primary: any PrimaryDatacenter { self }
 
+    func inMapOrder<Element>(_ elements: [Element]) -> [Element] {
+        cluster.random.workOrders.inMapOrder(elements)
+    }
+
     @discardableResult
     func runAfter(_ delay: Duration, _ work: @escaping () -> Void) -> EventID {
         let work = ifStillLeading(work)
