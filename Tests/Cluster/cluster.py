@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: MIT
 """A cluster that an experiment can ask and break, as processes (real or simulated) or as one simulation."""
 import http.client, json, math, os, re, shutil, signal, socket, struct, subprocess, threading, time
-from concurrent.futures import Future
+from concurrent.futures import Future, wait
+from datetime import datetime
 
 now, sleep = time.monotonic, time.sleep
 ROOT = "00000000-0000-4000-8000-000000000001"
 ACL = {"acl": {"enabled": True, "default_policy": "deny", "down_policy": "extend-cache",
                "tokens": {"initial_management": ROOT, "agent": ROOT}}}
+METRICS = {"telemetry": {"prometheus_retention_time": "1h", "disable_hostname": True}}
 
 
 def until(condition, timeout, since=None, every=0.2):
@@ -124,9 +126,28 @@ class Cluster:
             nodes = self.get(at, "catalog/nodes", timeout=3).list
             return (sum(s["Voter"] and s["Healthy"] for s in health.get("Servers") or []) == servers
                     and sum(bool(n["TaggedAddresses"]) for n in nodes) == servers + clients)
-        if until(lambda: all(settled(dc, *size) for dc, size in self.sizes.items()), 150, every=0.5) == "never":
+        if self.time_until(lambda: all(settled(dc, *size) for dc, size in self.sizes.items()), 150) >= 150:
             raise RuntimeError("the cluster did not start")
-        sleep(4)
+        self.sleep(4)
+
+    # The cluster's time. It is virtual in a simulation with a seed, so an experiment with RUNS must use no other clock.
+
+    def now(self):
+        return now()
+
+    def sleep(self, seconds):
+        sleep(max(0, seconds))
+
+    def ticks(self, duration, every=1):
+        """Yields the elapsed seconds at regular intervals."""
+        began = self.now()
+        for i in range(round(duration / every)):
+            self.sleep(began + i * every - self.now())
+            yield self.now() - began
+
+    def time_until(self, condition, limit):
+        """The seconds until the condition holds, or until the limit has passed."""
+        return next((elapsed for elapsed in self.ticks(limit, 0.5) if elapsed >= limit or condition()), limit)
 
     # Requests. Without `token`, they have the management token; token="" sends none.
 
@@ -145,6 +166,10 @@ class Cluster:
         if not answer.ok:
             raise RuntimeError("PUT %s at %s: %s" % (path, agent, answer.said))
         return answer.json
+
+    def send(self, agent, path, body=None):
+        """Starts a write that may have to wait. Returns the coming answer."""
+        return later(self.put, agent, path, body)
 
     def block(self, agent, path, wait, index=None, token=None):
         """Starts a blocking query, by default from the present index. Returns that index and the coming answer."""
@@ -237,6 +262,11 @@ class Cluster:
         adjusted = raw + known[a]["Adjustment"] + known[b]["Adjustment"]
         return 1000 * (adjusted if adjusted > 0 else raw)
 
+    def metric(self, agent, name, label=""):
+        """The values of a Prometheus metric's series that have this label. Needs the configuration METRICS."""
+        lines = self.get(agent, "agent/metrics?format=prometheus").raw.decode().splitlines()
+        return [float(line.split()[-1]) for line in lines if re.match(name + "[ {]", line) and label in line]
+
     def new_token(self, name, rules):
         """Makes a policy and a token with it. Returns the token."""
         self.must("s1", "acl/policy", {"Name": name, "Rules": rules})
@@ -256,6 +286,7 @@ class Processes(Cluster):
         self.ports = dict(zip(["http", "dns", "server", "serf_lan", "serf_wan", "grpc_tls"], range(port, port + 6)))
         if self.real and b"Consul v1.7." in subprocess.check_output([self.binary, "version"]):
             del self.ports["grpc_tls"]
+            self.config.pop("use_streaming_backend", None)
         for name in self.names:
             if name in self.servers[3:]:                 # a fourth and fifth server join a cluster that runs
                 until(lambda: self.get("s1", "status/leader").json, 60)
@@ -304,12 +335,15 @@ class Processes(Cluster):
 
 class Simulation(Cluster):
     """All agents in one process of the simulator, broken with its faults."""
+    flags = ()
 
     def open(self, addresses, port):
         ready = os.path.join(self.folder, "ready.json")
         sizes = ",".join("%s=%d+%d" % (dc, *size) for dc, size in self.sizes.items())
+        if len(self.names) == 1:                         # a lone agent would take the machine's name
+            self.config["node_name"] = "s1"
         self.spawn("simulation", "agent", "-dev", "-http-port", "0", "-sim-datacenters", sizes, "-sim-ready-file", ready,
-                   "-log-level", "info", "-config-file", self.write("config.json", self.config))
+                   "-log-level", "info", "-config-file", self.write("config.json", self.config), *self.flags)
         if until(lambda: os.path.exists(ready), 60) == "never":
             raise RuntimeError("the simulation did not start: %s" % self.output("simulation")[-1:])
         with open(ready) as file:
@@ -318,10 +352,13 @@ class Simulation(Cluster):
         for agent in ready["agents"]:
             self.http[agent["name"]], self.dns_at[agent["name"]] = agent["http"][0], agent["dns"][0]
 
-    def fault(self, kind, names, **fields):
-        answer = request(self.control, "POST", "/sim/v1/faults", {"kind": kind, "selector": ",".join(names), **fields})
+    def post(self, path, body):
+        answer = request(self.control, "POST", "/sim/v1/" + path, body)
         if not 200 <= answer.status < 300:
-            raise RuntimeError("%s %s: %s" % (kind, names, answer.said))
+            raise RuntimeError("%s %s: %s" % (path, body, answer.said))
+
+    def fault(self, kind, names, **fields):
+        self.post("faults", {"kind": kind, "selector": ",".join(names), **fields})
 
     def start(self, name, wipe=False):
         self.fault("restart", [name], wipe_data=wipe)
@@ -336,8 +373,35 @@ class Simulation(Cluster):
     def thaw(self, *names):
         self.fault("resume", names)
 
+    def cut(self, *groups, only=None):
+        for group in groups:
+            others = [name for other in groups if other != group for name in other]
+            self.post("faults", {"kind": "partition", "from": group, "to": others, **({"only": only} if only else {})})
+
     def slow(self, name, seconds):
         self.fault("slow", [name], latency="%dms" % round(1000 * seconds))
 
     def running(self, name):
         return self.get(name, "agent/version", timeout=2).said not in ("refused", "closed")
+
+
+class SeededSimulation(Simulation):
+    """A simulation with a fixed seed and a paused clock, which `sleep` advances. A request that has to wait,
+    such as one without a leader, must be started with `send`."""
+
+    def __init__(self, seed, *args, **options):
+        super().__init__(*args, **options)
+        self.flags = ("-sim-seed", str(seed), "-sim-paused")
+
+    def now(self):
+        return datetime.fromisoformat(request(self.control, "GET", "/sim/v1/clock").json["now"]).timestamp()
+
+    def sleep(self, seconds):
+        if seconds > 0:
+            self.post("clock/advance", {"by": "%dus" % round(1e6 * seconds)})
+
+    def send(self, agent, path, body=None):
+        # Through the control API, because an advance waits half a second for an ordinary client after each late response.
+        answer = later(request, self.control, "PUT", "/sim/v1/agents/%s/v1/%s" % (agent, path), body, self.token)
+        wait([answer], 0.05)                             # lets the request arrive before the clock advances
+        return answer

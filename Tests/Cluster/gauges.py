@@ -10,7 +10,7 @@ import shutil
 import tempfile
 import time
 
-from cluster import ACL, ROOT, Processes, Simulation, later, request
+from cluster import ACL, METRICS, ROOT, Processes, Simulation, later, request
 
 OUTAGES = {
     "followers-killed": ("kill", ["follower1", "follower2"]),
@@ -79,7 +79,7 @@ def main():
     parser.add_argument("--net", default="127.0.77", help="the first three bytes of the agents' loopback addresses")
     args = parser.parse_args()
 
-    config = {"telemetry": {"prometheus_retention_time": "1h", "disable_hostname": True}}
+    config = dict(METRICS)
     dc2 = (1, 0) if args.outage == "primary-killed" else None
     if dc2:
         tokens = {**ACL["acl"]["tokens"], "replication": ROOT}

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
-"""Real agents on machines of their own, behind a router that can delay packets. Needs Linux, root and `ip`."""
-import ctypes, fcntl, select, struct, subprocess, threading
+"""Real agents on machines of their own, behind a router that can delay or drop packets. Needs Linux, root and `ip`."""
+import ctypes, fcntl, itertools, select, struct, subprocess, threading
 from collections import deque
 from cluster import Processes, later, now
 
@@ -49,6 +49,11 @@ class Network(Processes):
         if log in self.names and log not in self.machine:
             self.boot(log)
         return later(inside).result()
+
+    def cut(self, *groups, only=None):
+        """Silently drops the packets between agents of different groups: all of them, or with only="udp" those of UDP."""
+        ip("".join(f"rule add from {self.ip[a]} to {self.ip[b]} {'ipproto ' + only if only else ''} blackhole\n"
+                   for senders, recipients in itertools.permutations(groups, 2) for a in senders for b in recipients))
 
     def slow(self, name, seconds):
         """Delays an agent's packets in each direction, by routing them through a tun device. Call it only once."""
