@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
 """A cluster that an experiment can ask and break, as processes (real or simulated) or as one simulation."""
-import http.client, json, math, os, re, shutil, signal, socket, struct, subprocess, threading, time
+import http.client, json, math, os, random, re, shutil, signal, socket, struct, subprocess, threading, time
 from concurrent.futures import Future, wait
 from datetime import datetime
 
@@ -96,7 +96,7 @@ class Cluster:
         # The multiplier is Consul's default, which -dev would lower.
         self.config = {"disable_update_check": True, "performance": {"raft_multiplier": 5}, **(config or {})}
         self.token = ROOT if "acl" in self.config else None
-        self.http, self.dns_at = {}, {}
+        self.http, self.dns_at, self.random = {}, {}, random.Random()
 
     def spawn(self, log, *args, **environment):
         with open(os.path.join(self.folder, log + ".log"), "a") as file:
@@ -378,6 +378,11 @@ class Simulation(Cluster):
             others = [name for other in groups if other != group for name in other]
             self.post("faults", {"kind": "partition", "from": group, "to": others, **({"only": only} if only else {})})
 
+    def heal(self):
+        answer = request(self.control, "DELETE", "/sim/v1/faults")
+        if not 200 <= answer.status < 300:
+            raise RuntimeError("heal: %s" % answer.said)
+
     def slow(self, name, seconds):
         self.fault("slow", [name], latency="%dms" % round(1000 * seconds))
 
@@ -392,6 +397,7 @@ class SeededSimulation(Simulation):
     def __init__(self, seed, *args, **options):
         super().__init__(*args, **options)
         self.flags = ("-sim-seed", str(seed), "-sim-paused")
+        self.random.seed(seed)
 
     def now(self):
         return datetime.fromisoformat(request(self.control, "GET", "/sim/v1/clock").json["now"]).timestamp()

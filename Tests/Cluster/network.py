@@ -55,6 +55,11 @@ class Network(Processes):
         ip("".join(f"rule add from {self.ip[a]} to {self.ip[b]} {'ipproto ' + only if only else ''} blackhole\n"
                    for senders, recipients in itertools.permutations(groups, 2) for a in senders for b in recipients))
 
+    def heal(self):
+        """Ends all cuts."""
+        rules = subprocess.check_output(["ip", "rule"], text=True).splitlines()
+        ip("".join("rule delete priority %s\n" % rule.split(":")[0] for rule in rules if "blackhole" in rule))
+
     def slow(self, name, seconds):
         """Delays an agent's packets in each direction, by routing them through a tun device. Call it only once."""
         tun, held = open("/dev/net/tun", "r+b", buffering=0), deque()
