@@ -87,7 +87,7 @@ def test_a_graceful_restart_leaves_first_and_then_stays_down(consul_agent):
     assert process() == "running"
     consul_agent.clock.advance("5s")
     assert process() == "dead"
-    consul_agent.clock.advance("1s")
+    consul_agent.clock.advance("3s")
     assert process() == "running" and consul_agent.faults.active() == []
 
 

@@ -143,11 +143,11 @@ extension FakeConsul {
         let servers = agents.filter(\.isServer)
         guard servers.allSatisfy({ $0.isVoter && host.hasReadyLeader(in: $0.datacenter) }) else { return false }
 
-        // An agent that has restarted must find the servers again.
+        // An agent that has restarted must find the servers again. It may list one as leaving for good.
         return agents.allSatisfy { agent in
-            let alive = agent.members.filter { $0.status == .alive }.map(\.name)
+            let found = agent.members.filter { $0.status == .alive || $0.status == .leaving }.map(\.name)
             return agent.members.isEmpty
-                || servers.allSatisfy { $0.datacenter != agent.datacenter || alive.contains($0.node) }
+                || servers.allSatisfy { $0.datacenter != agent.datacenter || found.contains($0.node) }
         }
     }
 

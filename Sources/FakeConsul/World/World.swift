@@ -195,6 +195,7 @@ package final class World {
             cluster.start(bare)
         }
 
+        cluster.membership.startsFormed = true
         cluster.topologyChanged()
         if let copy = plan.copy {
             cluster.populate(from: copy, until: now)

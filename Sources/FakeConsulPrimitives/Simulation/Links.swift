@@ -308,8 +308,11 @@ package final class Links {
     /// Returns TCP's pause after consecutive losses. The first retransmission is a tail loss probe (RFC 8985), so the
     /// pause only doubles from the third loss on.
     package func retransmissionTimeout(from source: MachineID, to target: MachineID, losses: Int) -> Duration {
-        let timeout = Self.minRetransmissionTimeout + maxRoundTrip(between: source, and: target)
-        return min(timeout * (1 << max(0, losses - 2)), Self.maxRetransmissionTimeout)
+        Self.retransmissionTimeout(roundTrip: maxRoundTrip(between: source, and: target), losses: losses)
+    }
+
+    static func retransmissionTimeout(roundTrip: Duration, losses: Int) -> Duration {
+        min((minRetransmissionTimeout + roundTrip) * (1 << max(0, losses - 2)), maxRetransmissionTimeout)
     }
 
     /// Returns the latency of a message that has a TCP connection to itself, including retransmissions.

@@ -18,6 +18,8 @@ package struct Limit: Sendable, Equatable {
         static let requests = Inputs(rawValue: 8)
         /// The responses of the programs to their own clients.
         static let responses = Inputs(rawValue: 16)
+        /// The state of the cluster, on which every series depends.
+        static let cluster = Inputs(rawValue: 32)
     }
 
     enum Answer {
@@ -266,6 +268,12 @@ extension Limit {
             + "with the command `fake-consul`.",
         .noticed("A result that more calls of a receiver could have changed is inconclusive", .watches, .tooLow)
     )
+    static let largeGossipPool = Limit(
+        "gossip in a large cluster",
+        "In a datacenter of more than 128 agents, gossip only notices crashes, pauses and clean partitions. It ignores "
+            + "packet loss, long delays, blocked UDP and partial partitions.",
+        .noticed("After such a fault, a pass is inconclusive", .cluster, .pass)
+    )
     static let uncountedRequests = Limit(
         "requests in real time",
         "In real time, refused connections can't be counted. DNS queries, and the requests of replicas that share an "
@@ -423,6 +431,7 @@ extension Limit {
         sharedMachines, servicesInConfig, agentSecurity, forwarding, refusedCall, outsideServer, outsideCall,
         processesInRealTime, newAddress, diskSize, readOnlyFiles, renamedFolders, slowStartsInRealTime, otherUser,
         startWithoutPort, computing, computingInService, flood, skippedCheck, unknownTarget, watchHandlers,
+        largeGossipPool,
         uncountedRequests, overload,
         capacity, busyProgram, metrics, controlRuns, latePages, longTTLs, sharedProcesses, sharedDisk, settings,
     ]

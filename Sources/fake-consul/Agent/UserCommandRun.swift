@@ -75,6 +75,7 @@ final class UserCommandRun {
             throw error
         }
 
+        process.host.gossipWarning.map(Self.printNotice)
         if wasOverloaded, status != 0 || scenario != nil {
             Self.printNotice(
                 "the machine was overloaded during this run, which can cause timeouts in a correct command"

@@ -53,6 +53,13 @@ struct CommandTimelineTests {
         expectEqual(report.matches(of: /"(\d)" -> 200/).map(\.1), ["1", "2", "3"], report)
     }
 
+    @Test(arguments: [("lose c1 -ratio 0.5", true), ("partition c1", false)])
+    func run_warns_ifTheGossipOfALargeClusterIgnoresAFault(fault: String, warns: Bool) async throws {
+        let outcome = try await run("run -sim-servers 1 -sim-clients 130", "fake-consul sim " + fault)
+        expectEqual(outcome.status, 0, "\(outcome)")
+        expectEqual(outcome.errors.contains("test these faults with fewer agents"), warns, outcome.errors)
+    }
+
     @Test func scenarioTimeline_endsAtTheFailure_andHasOnlyTheCommandsRequests() async throws {
         let scenario = """
             servers = 1

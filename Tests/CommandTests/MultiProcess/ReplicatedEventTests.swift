@@ -124,7 +124,7 @@ struct ReplicatedEventTests {
         }
 
         expectAtMost(world.cluster.now, time + .milliseconds(1))
-        try world.apply(.time, at: time + .milliseconds(1))
+        try world.apply(.time, at: time + .milliseconds(2))
         expect(world.cluster.requests.open.isEmpty)
     }
 

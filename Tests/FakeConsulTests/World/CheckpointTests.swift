@@ -122,9 +122,9 @@ struct CheckpointTests {
         try checkpoint()
 
         let member = try require(world.cluster.membership.snapshot?.lan["dc1"]?[world["c1"].number])
-        expect(member.leaveIntents[world["c2"].number] != nil)
-        expect(member.views[world["c2"].number]?.departedAt != nil)
-        expectEqual(world["c1"].eventBuffer.entries().map(\.lamportTime), [world["c2"].savedEventTime.onDisk])
+        expectEqual(member.intents[world["c2"].number]?.status, .leaving)
+        expectEqual(member.peers[world["c2"].number]?.state, .dead)
+        expectEqual(member.events.last?.time, world["c2"].savedEventTime.onDisk)
     }
 
     @Test func blockingQueries_keepWaiting_andKeepTheirDeadlines() throws {

@@ -26,7 +26,7 @@ extension ReturningAgentTests {
     @Test(arguments: UInt64(1)...10)
     func newInstance_isHealthySoon_whenItsMachineIsReplacedAfterItsFailure(seed: UInt64) throws {
         let lab = try Lab(seed: seed)
-        try lab.restart(after: .seconds(10), wipingData: true)
+        try lab.restart(after: .seconds(20), wipingData: true)
         try expectLessThan(require(lab.wait(for: "new")), .seconds(4))
     }
 

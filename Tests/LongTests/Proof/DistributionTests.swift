@@ -13,7 +13,9 @@ import Testing
 struct DistributionTests {
     static let seeds = Effort.seeds(8)
     /// The events whose times vary too much for eight runs to show their range and median.
-    private static let widelySpread: Set<String> = ["restart-client", "leader-c1", "client-alone"]
+    private static let widelySpread: Set<String> = [
+        "restart-client", "leader-alone", "follower-alone", "leader-c1", "client-alone",
+    ]
 
     private static func seeds(for event: MeasuredEvent) -> Range<UInt64> {
         guard widelySpread.contains(event.name) else { return seeds }

@@ -42,7 +42,7 @@ struct Mutation: Sendable {
             with: #"watchers = 1  key     = "color"  misbehavior = "no back-off""#
         ),
         // Without `leave_on_terminate`, an agent exits without leaving the cluster.
-        .replacing(#"leave = "c1""#, in: "agent-restart", with: #"crash = "c1""#),
+        .replacing(#"leave = "c1"  for = "5s""#, in: "agent-restart", with: #"pause = "c1"  for = "2s""#),
         .adding("config { leave_on_terminate = false }", to: "agent-restart-with-locks"),
         .adding(#"step { at = "25s"  restart = "clients"  wipe_data = true }"#, to: "anti-entropy"),
         .replacing(#"only = "gossip""#, in: "blocked-gossip-port", with: #"only = "rpc""#),

@@ -91,18 +91,10 @@ enum AgentMembersEndpoint: Endpoint {
 
             // Consul matches the name case-insensitively, but Serf removes only the member with exactly that name.
             let exact = targets.first(where: \.isExact)
-            var pruneTime = Duration.zero
-            if let exact {
-                pruneTime = cluster.membership.forceLeave(exact.member, by: agent, prune: prune, onlyWAN: exact.isInWAN)
+            let onlyWAN = (exact ?? targets[0]).isInWAN
+            cluster.membership.forceLeave(exact?.member, by: agent, prune: prune, onlyWAN: onlyWAN) { _ in
+                done(.success(.empty))
             }
-
-            guard (exact ?? targets[0]).member !== agent else { return done(.success(.empty)) }
-
-            let delay =
-                pruneTime > .zero
-                ? pruneTime + GossipDelay.forceLeave.draw(&cluster.random.gossip)
-                : cluster.random.gossip.duration(in: .milliseconds(1_000)..<(.milliseconds(1_300)))
-            cluster.machines.resumeRequest(after: delay, at: agent) { _ in done(.success(.empty)) }
         }
     }
 }

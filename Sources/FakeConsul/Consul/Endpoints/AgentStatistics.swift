@@ -23,11 +23,11 @@ struct AgentStatistics {
             "version": agent.identity.release.build.compiler,
         ]
 
-        let eventTime = cluster.membership.eventTime(in: agent.identity.datacenter)
         groups["serf_lan"] = Self.gossip(
             cluster.membership.members(seenBy: agent),
             of: agent,
-            eventTime: eventTime,
+            gauges: cluster.membership.gauges(of: agent, wan: false),
+            eventTime: cluster.membership.eventTime(of: agent),
             isEncrypted: agent.keyrings[.lan] != nil
         )
 
@@ -41,6 +41,7 @@ struct AgentStatistics {
         groups["serf_wan"] = Self.gossip(
             members,
             of: agent,
+            gauges: cluster.membership.gauges(of: agent, wan: true),
             eventTime: 1,
             isEncrypted: agent.keyrings[.wan] != nil
         )
@@ -104,18 +105,19 @@ struct AgentStatistics {
     private static func gossip(
         _ members: [Member],
         of agent: Agent,
+        gauges: GossipGauges,
         eventTime: UInt64,
         isEncrypted: Bool
     ) -> StringMap {
         var statistics: StringMap = [
             "encrypted": String(isEncrypted),
-            "event_queue": "0",
+            "event_queue": String(gauges.queuedEvents),
             "event_time": String(eventTime),
             "failed": String(members.filter { $0.status == .failed }.count),
-            "health_score": "0",
-            "intent_queue": "0",
+            "health_score": String(gauges.healthScore),
+            "intent_queue": String(gauges.queuedIntents),
             "left": String(members.filter { $0.status == .left }.count),
-            "member_time": String(members.count),
+            "member_time": String(gauges.memberTime),
             "members": String(members.count),
             "query_queue": "0",
             "query_time": "1",

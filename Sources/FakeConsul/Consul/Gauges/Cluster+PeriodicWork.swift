@@ -2,7 +2,11 @@
 
 extension Cluster {
     /// Adds the work that the simulation skips, such as heartbeats, to the metrics.
-    func addPeriodicWork(of agent: Agent, where isWanted: (Metric) -> Bool = { _ in true }) {
+    func addPeriodicWork(
+        of agent: Agent,
+        from works: [PeriodicWork] = PeriodicWork.all,
+        where isWanted: (Metric) -> Bool = { _ in true }
+    ) {
         let current = Metrics.start(of: agent.metrics.latestInterval(at: now) + 1)
         let intervalEnds = [current - Metrics.interval, current]
             .map { $0 - .nanoseconds(1) }
@@ -14,7 +18,7 @@ extension Cluster {
         let others: [ServerID?] = contacts.map(\.peer)
         let format = logFormat(of: agent)
 
-        for work in PeriodicWork.all where isWanted(work.event.metric) {
+        for work in works where isWanted(work.event.metric) {
             if let needed = work.format, needed != format {
                 continue
             }
@@ -22,11 +26,13 @@ extension Cluster {
             for peer in work.isForEachPeer ? others : [ServerID?.none] {
                 let key = MetricsKey(work.event, work.values + (peer.map { [$0.name] } ?? []))
                 let value = value(of: work, at: agent)
-                let delay = delay(of: work, to: peer, at: agent)
+                let delays = delays(of: work, to: peer, at: agent)
                 let contact = contacts.first { $0.peer == peer }?.time
                 for time in times {
                     let count = total(of: work, with: contact, at: agent, by: time, batchInterval: batchInterval)
                     agent.metrics.raise(key, to: count, includesEvents: work.includesEvents, value: value, at: time) {
+                        let delay =
+                            delays.isEmpty ? .zero : delays[min(Int($0 * Double(delays.count)), delays.count - 1)]
                         let isContact = work.event == .raftLastContact
                         return (isContact ? lastContact(of: agent, fraction: $0, at: time) : delay) / .milliseconds(1)
                     }
@@ -66,9 +72,12 @@ extension Cluster {
         switch work.frequency {
         case .every(let interval, let activity):
             let duration = contact?.elapsed(at: time) ?? agent.metrics.duration(of: activity, at: time)
+            return Int(duration.nanoseconds / interval.nanoseconds)
+        case .whileSettled(let interval, let wan):
+            let joined = agent.metrics.duration(of: wan ? .inWAN : .inLAN, at: time)
+            let duration = joined - membership.awakeTime(of: agent, wan: wan, until: time)
             // The first run is immediate, when the agent meets another member.
-            let isFirst = duration > .zero && (activity == .inLAN || activity == .inWAN)
-            return Int(duration.nanoseconds / interval.nanoseconds) + (isFirst ? 1 : 0)
+            return duration > .zero ? Int(duration.nanoseconds / interval.nanoseconds) + 1 : 0
         case .entry:
             return (agent.server?.entriesSinceStart(by: time) ?? 0) + batches(while: .replicating)
         case .ownEntry:
@@ -115,18 +124,34 @@ extension Cluster {
     // MARK: Values
 
     private func value(of work: PeriodicWork, at agent: Agent) -> Double {
+        if work.event == .memberlistBroadcasts || work.event == .serfQueue {
+            return Double(queueLength(of: work, at: agent))
+        }
         if work.event == .boltCapacity, agent.faults.diskLatency > .zero {
             return 1 / max(0.001, agent.faults.diskLatency / .seconds(1))
         }
         return work.value ?? work.event.metric.typicalMilliseconds
     }
 
-    /// Returns the time that the network and the disks add to periodic work.
-    private func delay(of work: PeriodicWork, to peer: ServerID?, at agent: Agent) -> Duration {
+    private func queueLength(of work: PeriodicWork, at agent: Agent) -> Int {
+        let gauges = membership.gauges(of: agent, wan: work.isOfWAN)
+        switch work.values.first {
+        case "Event": return gauges.queuedEvents
+        case "Intent": return gauges.queuedIntents
+        case "Query": return 0
+        default: return gauges.queuedBroadcasts
+        }
+    }
+
+    /// Returns the times that the network and the disks add to periodic work. They are equally likely.
+    private func delays(of work: PeriodicWork, to peer: ServerID?, at agent: Agent) -> [Duration] {
         switch work.event {
-        case .raftCommitTime: commitTime(at: agent)
-        case .raftDispatchLog, .raftAppendEntriesStore, .boltStore: agent.faults.diskLatency
-        default: peer.map { roundTrip(from: agent, to: $0) } ?? .zero
+        case .raftCommitTime: [commitTime(at: agent)]
+        case .raftDispatchLog, .raftAppendEntriesStore, .boltStore: [agent.faults.diskLatency]
+        case .memberlistProbe: membership.roundTrips(from: agent, wan: work.isOfWAN)
+        // A handshake comes before the exchange.
+        case .memberlistPushPull: membership.roundTrips(from: agent, wan: work.isOfWAN).map { $0 * 2 }
+        default: peer.map { [roundTrip(from: agent, to: $0)] } ?? []
         }
     }
 

@@ -93,10 +93,11 @@ struct Metrics {
         _ event: Metric.Event,
         _ values: [String],
         by value: Double = 1,
+        times: Int = 1,
         at now: Instant
     ) {
         guard isObserved, let series = series(MetricsKey(event, values), at: now) else { return }
-        add(value, to: series, at: now)
+        add(value, times: times, to: series, at: now)
     }
 
     func hasCounted(_ event: Metric.Event, _ values: [String]) -> Bool {

@@ -6,6 +6,9 @@ struct PeriodicWork: Sendable {
     enum Frequency: Sendable {
         /// Once per interval during an activity.
         case every(Duration, while: Activity)
+        /// Once per interval while the agent has peers in a pool, and that pool is settled. At other times, the pool
+        /// reports the work itself.
+        case whileSettled(Duration, wan: Bool)
         /// Once for each entry that the server wrote to its log.
         case entry
         /// Once for each entry that the server wrote to its log as a leader.
@@ -30,25 +33,26 @@ struct PeriodicWork: Sendable {
 
     /// True if the work's count includes the events that the simulation has measured.
     var includesEvents: Bool {
-        if case .coordinateBatch = frequency { false } else { true }
+        switch frequency {
+        case .coordinateBatch, .whileSettled: false
+        default: true
+        }
     }
+
+    /// True for the work of gossip in the WAN pool.
+    var isOfWAN: Bool { values.last == "wan" }
 
     private static func gossip(
         _ event: Metric.Event,
         _ wildcardValue: String? = nil,
         lan: Duration,
         wan: Duration,
-        _ activities: (Activity, Activity),
+        _ frequency: (Duration, _ isWAN: Bool) -> Frequency,
         value: Double? = nil
     ) -> [PeriodicWork] {
-        [("lan", lan, activities.0), ("wan", wan, activities.1)].map { network, interval, activity in
+        [("lan", frequency(lan, false)), ("wan", frequency(wan, true))].map { network, frequency in
             let values = (wildcardValue.map { [$0] } ?? []) + [network]
-            return PeriodicWork(
-                event: event,
-                values: values,
-                frequency: .every(interval, while: activity),
-                value: value
-            )
+            return PeriodicWork(event: event, values: values, frequency: frequency, value: value)
         }
     }
 
@@ -113,6 +117,9 @@ struct PeriodicWork: Sendable {
     /// The intervals are those of memberlist, serf and hashicorp/raft, or were measured.
     static let all: [PeriodicWork] = gossipWork() + runtimeAndRaftWork() + fileStatistics() + wal() + coordinateWork()
 
+    /// The work of gossip whose duration depends on the links.
+    static let gossipRoundTrips = all.filter { $0.event == .memberlistProbe || $0.event == .memberlistPushPull }
+
     private static func coordinateWork() -> [PeriodicWork] {
         [
             PeriodicWork(event: .raftApply, frequency: .coordinateBatch(while: .leading), value: 1),
@@ -127,8 +134,10 @@ struct PeriodicWork: Sendable {
     }
 
     private static func gossipWork() -> [PeriodicWork] {
-        let listening: (Activity, Activity) = (.running, .listeningOnWAN)
-        let joined: (Activity, Activity) = (.inLAN, .inWAN)
+        let listening = { (interval: Duration, wan: Bool) in
+            Frequency.every(interval, while: wan ? .listeningOnWAN : .running)
+        }
+        let joined = Frequency.whileSettled
 
         var work = gossip(.memberlistGossip, lan: .milliseconds(200), wan: .milliseconds(500), listening)
         work += gossip(.memberlistBroadcasts, lan: .seconds(30), wan: .seconds(30), listening)

@@ -69,6 +69,8 @@ struct UserEvent: JSONWritable, Equatable, Sendable {
     // The size of an event in gossip. Consul encodes the event, and serf encodes the result again as part of its
     // message.
 
+    var serfName: String { "consul:event:" + name }
+
     /// Serf's `UserEventSizeLimit`, in bytes.
     private static let sizeLimit = 512
 
@@ -77,11 +79,10 @@ struct UserEvent: JSONWritable, Equatable, Sendable {
     /// - Parameter time: the Lamport time at which it would be sent.
     func sizeError(at time: UInt64) -> String? {
         let limit = Self.sizeLimit
-        let name = "consul:event:".utf8.count + name.utf8.count
-        if name + encodedSize > limit {
+        if serfName.utf8.count + encodedSize > limit {
             return "user event exceeds configured limit of \(limit) bytes before encoding"
         }
-        if sentSize(name: name, at: time) > limit {
+        if sentSize(at: time) > limit {
             return "encoded user event exceeds configured limit of \(limit) bytes after encoding"
         }
 
@@ -107,14 +108,20 @@ struct UserEvent: JSONWritable, Equatable, Sendable {
         }
     }
 
+    func sentSize(at time: UInt64) -> Int {
+        SerfEvent.size(name: serfName, payloadSize: encodedSize, time: time)
+    }
+}
+
+extension SerfEvent {
     /// Returns the size of serf's message with its type byte, in the older MessagePack format.
-    private func sentSize(name: Int, at time: UInt64) -> Int {
+    static func size(name: String, payloadSize: Int, time: UInt64) -> Int {
         var message = MessagePackWriter()
         message.value(
             .record([
                 "LTime": .uint(time),
-                "Name": .bytes([UInt8](repeating: 0, count: name)),
-                "Payload": .bytes([UInt8](repeating: 0, count: encodedSize)),
+                "Name": .bytes(Array(name.utf8)),
+                "Payload": .bytes([UInt8](repeating: 0, count: payloadSize)),
                 "CC": .bool(false),
             ])
         )

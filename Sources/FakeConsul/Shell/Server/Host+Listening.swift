@@ -225,6 +225,11 @@ extension Host {
             + (count == 0 ? [] : ["\(count) of the instances can't listen, because `ulimit -n` is too low."])
     }
 
+    /// A warning if the gossip of a large cluster has ignored a fault.
+    package var gossipWarning: String? {
+        world.cluster.membership.ignoredFaultTime == nil ? nil : ClusterMembership.ignoredFaultMessage
+    }
+
     /// Ends a starting instance whose port is not available, so that the error doesn't wait until it is ready.
     func checkPort(ofInstance number: Int) {
         guard let instance = world.cluster.instances[number], instance.start != nil else { return }

@@ -35,7 +35,7 @@ package struct Checkpoint: BinaryRecord {
     mutating func fields(_ io: inout some BinaryFields) {
         io(&seed, &time, &readyAt)
         io(&agents)
-        io(&processes, &membership.federations, &membership.eventClocks)
+        io(&processes, &membership.federations)
         io(&membership.lan, &membership.wan, &queries)
         io(&lastProbe, &launchTimes)
         io(&lastFault, &scheduleCount, &providedTokens)
@@ -71,7 +71,6 @@ struct AgentCheckpoint: BinaryRecord {
     var startedAt: Instant?
     var keyrings: [KeyringFile: [UInt8]] = [:]
     var events: [UserEvent] = []
-    var eventBuffer: [UserEvent] = []
     var servers = ServerList()
     var remoteServers: [String: ServerList] = [:]
     /// The IDs of the configuration's services and checks that no client has replaced or removed.
@@ -94,7 +93,7 @@ struct AgentCheckpoint: BinaryRecord {
     mutating func fields(_ io: inout some BinaryFields) {
         io(&record, &startedAt)
         io(&release, &keyrings, &events)
-        io(&savedEventTime, &eventBuffer)
+        io(&savedEventTime)
         io(&servers, &remoteServers)
         io(&definedServices, &definedChecks)
         io(&checks, &reapingAt)

@@ -130,12 +130,7 @@ extension World {
 extension Cluster {
     /// True if every datacenter has a leader, and only blocking queries are in flight.
     fileprivate var isQuiescent: Bool {
-        guard requests.external.count == parked.waiterCount,
-            !requests.isAwaitingEffectResults,
-            !membership.hasEventsInTransit
-        else {
-            return false
-        }
+        guard requests.external.count == parked.waiterCount, !requests.isAwaitingEffectResults else { return false }
         guard faults.restarts.isEmpty else { return false }
 
         return agents.allSatisfy { agent in
@@ -152,7 +147,6 @@ extension Cluster {
             else {
                 return false
             }
-            guard agent.missedEvents.isEmpty else { return false }
             guard let server = agent.server else { return true }
             guard server.pendingInvalidations == 0 else { return false }
             guard let leader = server.raft.leader.flatMap({ agentsByServerID[$0] }).map({ agents[$0] }),
@@ -188,7 +182,6 @@ extension Cluster {
             startedAt: agent.startedAt,
             keyrings: agent.keyrings.mapValues(\.file),
             events: agent.events.entries(),
-            eventBuffer: agent.eventBuffer.entries(),
             servers: agent.servers,
             remoteServers: agent.remoteServers,
             reapingAt: due(.reap)
@@ -310,9 +303,6 @@ extension Cluster {
 
         for event in saved.events {
             agent.events.append(event)
-        }
-        for event in saved.eventBuffer {
-            agent.eventBuffer.append(event)
         }
 
         withLocal(of: agent) { local in

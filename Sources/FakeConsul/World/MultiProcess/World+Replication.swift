@@ -333,7 +333,9 @@ extension World {
     /// Records in the agents' data that they have left, when the process exits without waiting for that.
     package func persistLeave(of agents: ArraySlice<Agent>) {
         for agent in agents {
-            cluster.membership.knownMembers.recordLeave(of: agent)
+            for wan in agent.identity.poolsAreWAN {
+                cluster.membership.knownMembers.recordLeave(of: agent, wan: wan)
+            }
         }
     }
 

@@ -103,8 +103,7 @@ package struct ClusterInspector {
             }
 
             for member in cluster.agents where member.identity.datacenter == observer.identity.datacenter {
-                if cluster.membership.status(of: member, seenBy: observer) != .alive, !cluster.isDownAsInSource(member)
-                {
+                if !cluster.membership.isReached(member, by: observer), !cluster.isDownAsInSource(member) {
                     let conflict = ", whose name gossip knows at another address: keep it down for longer"
                     let cause = cluster.membership.isRejected(member) ? conflict : ""
                     return "\(observer.name) does not see \(member.name)\(cause)"
@@ -177,7 +176,7 @@ package struct ClusterInspector {
 
         guard let agent = cluster.agents.first(where: { $0.name == name }), cluster.links[agent.machine] == .running,
             let leader = leader(of: agent.identity.datacenter).map({ cluster.agents[$0] }),
-            cluster.membership.status(of: agent, seenBy: leader) == .alive
+            !agent.hasBegunLeave, cluster.membership.isReached(agent, by: leader)
         else { return false }
         return agent.server.map { cluster.hasVote(agent) && $0.raft.leader == leader.server?.id } ?? true
     }

@@ -58,6 +58,10 @@ package class Testbed {
     package var healthCheckGaps: [String] { [] }
     /// The reasons why the calls of some agent's watch have not arrived.
     package var watchGaps: [String] { [] }
+    /// The first fault that the gossip of a large cluster has ignored.
+    package var gossipGap: (text: String, at: Instant)? {
+        cluster.membership.ignoredFaultTime.map { (ClusterMembership.ignoredFaultMessage, $0) }
+    }
 
     package func after(_ delay: Duration, _ work: @escaping () -> Void) {
         driver.after(delay, work)

@@ -31,6 +31,11 @@ struct LimitLog {
             LimitEncounter(.unknownTarget, $0)
         }
         found += testbed.watchGaps.prefix(1).map { LimitEncounter(.watchHandlers, $0) }
+        if let (text, start) = testbed.gossipGap {
+            var encounter = LimitEncounter(.largeGossipPool, text)
+            encounter.period = start...testbed.now
+            found.append(encounter)
+        }
         found += run.settingsWithoutEffect.map { [LimitEncounter(.settings, $0)] } ?? []
 
         encounters = found
@@ -40,7 +45,7 @@ struct LimitLog {
     }
 
     func gaps(for inputs: Limit.Inputs, in window: Window) -> [Gap] {
-        encounters.compactMap { gap(of: $0, for: inputs, in: window) }
+        encounters.compactMap { gap(of: $0, for: inputs.union(.cluster), in: window) }
     }
 
     private func gap(of encounter: LimitEncounter, for inputs: Limit.Inputs, in window: Window) -> Gap? {

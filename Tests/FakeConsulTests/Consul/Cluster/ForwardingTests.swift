@@ -69,6 +69,8 @@ struct ForwardingTests {
         expectGreaterThan(read.after, .seconds(7))
         expectLessThan(read.after, .seconds(19))
         expectEqual(harness.send("GET", "/v1/kv/k?stale&raw", at: leader.name)?.text, "1")
+
+        expect(harness.wait { harness["c1"].servers.order == [leader.number] })
         expectEqual(harness.send("GET", "/v1/kv/k?stale&raw", at: "c1")?.text, "1")
         expectEqual(
             harness.send("GET", "/v1/kv/k", at: "c1")?.text,

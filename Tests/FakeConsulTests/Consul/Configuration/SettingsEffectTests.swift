@@ -58,13 +58,13 @@ struct SettingsEffectTests {
         expect(text(world, "/v1/catalog/nodes"), contains: #""Region": "eu""#)
     }
 
-    @Test func gossipSettings_changeTheSpreadTime() throws {
+    @Test func gossipSettings_reachThePool() throws {
         let slow = try load(
             ["-data-dir=/d"],
             json: [#"{"gossip_lan":{"gossip_interval":"2s","gossip_nodes":1}}"#]
         )
-        expectEqual(GossipTimings(lan: slow.configuration).gossipSpread, .seconds(7))
-        expectEqual(GossipTimings(lan: AgentConfiguration()), .lan)
+        expectEqual(GossipTimings(slow.configuration, wan: false).gossipInterval, .seconds(2))
+        expectEqual(GossipTimings(AgentConfiguration(), wan: false), .lan)
     }
 
     @Test func settingsWithoutEffect_produceWarnings() throws {

@@ -83,7 +83,8 @@ extension ClusterLab {
     var allSeeAllAlive: Bool {
         let live = agents.filter(isRunning)
         return live.allSatisfy { observer in
-            live.allSatisfy { status(of: $0, seenBy: observer) == .alive }
+            // Serf can list a live member as leaving for good.
+            live.allSatisfy { [.alive, .leaving].contains(status(of: $0, seenBy: observer)) }
         }
     }
 

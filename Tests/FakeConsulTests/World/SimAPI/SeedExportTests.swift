@@ -116,7 +116,7 @@ struct SeedExportTests {
             properties(of: memory),
             "isLeaving hasBegunLeave isTerminating reloadedConfiguration onExit servers remoteServers tokens local "
                 + "localTimers localWaits log streams limits cache views streamConnections bodies metrics events "
-                + "eventBuffer lastEventArrival missedEvents aclCache centralConfigs keyrings leafCertificates autoTLS "
+                + "hasMembersToRejoin acceptsOldEvents aclCache centralConfigs keyrings leafCertificates autoTLS "
                 + "autoTLSCertificate watchStates remoteExec coordinates"
         )
     }

@@ -136,7 +136,7 @@ extension MeasuredEvent {
 
         let name = lab.cluster.agents[client].identity.nodeName
         lab.world.send("PUT", "/v1/agent/force-leave/\(name)", at: leader) { _ in }
-        return ["left": lab.times(.seconds(20)) { lab.status(of: client, seenBy: leader) == .left }]
+        return ["left": lab.times(.seconds(20)) { lab.status(of: client, seenBy: (leader + 1) % 3) == .left }]
     }
 
     /// A server that autopilot has removed starts again.

@@ -4,7 +4,6 @@
 indirect enum LocalEvent: Sendable {
     case input(LocalAgent.Input)
     case wrote(LocalWrite, LocalWrite.Outcome)
-    case userEvent(UserEvent)
 }
 
 /// Performs the effects of each agent's `LocalAgent`, which holds its services and checks.
@@ -53,8 +52,6 @@ extension Cluster {
             if !agent.local.isSyncing {
                 syncEnded(at: agent)
             }
-        case .userEvent(let event):
-            receive(event, at: agent)
         }
     }
 

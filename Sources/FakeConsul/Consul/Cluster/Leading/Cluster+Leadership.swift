@@ -57,39 +57,6 @@ extension Cluster {
         log(.info, AgentLog.Line("agent.server", "cluster leadership lost"), of: agent)
     }
 
-    /// Announces a new leader to the agents of its datacenter. Each of them soon starts a full sync.
-    private func announceLeader(_ leader: Agent) {
-        membership.advanceEventTime(in: leader.identity.datacenter)
-        // A server that has just started can become the leader before it has joined its own gossip pool.
-        let reached = [leader] + membership.gossipReach(of: leader).filter { $0 !== leader }
-        retainForUnreached(from: leader, reached: reached) { [number = leader.number] cluster, agent in
-            cluster.countEvent("consul:new-leader", at: agent)
-            cluster.handleNewLeader(of: cluster.agents[number], agent)
-        }
-
-        for agent in reached {
-            countEvent("consul:new-leader", at: agent)
-            if agent.server != nil {
-                countRoots(of: agent)
-            }
-
-            if agent === leader {
-                handleNewLeader(of: leader, agent)
-                continue
-            }
-
-            runAfter(GossipDelay.message.draw(&random.gossip), at: agent) { cluster in
-                cluster.handleNewLeader(of: leader, agent)
-            }
-        }
-    }
-
-    private func handleNewLeader(of leader: Agent, _ agent: Agent) {
-        let name = leader.identity.nodeName
-        log(.info, AgentLog.Line("agent.\(agent.kind)", "New leader elected", ["payload": name]), of: agent)
-        withLocal(of: agent) { $0.serverCameUp(at: now) }
-    }
-
     /// The time that a datacenter's first leader needs to write its initial state, with its log on a disk (measured
     /// with 1.22.7) and in memory.
     private static let initializationTime: Range<Duration> = .milliseconds(70)..<(.milliseconds(130))

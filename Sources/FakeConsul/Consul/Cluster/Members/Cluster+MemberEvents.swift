@@ -9,51 +9,44 @@ extension Cluster: MembershipDelegate {
         }
     }
 
-    func handleLANEvents(_ events: [GossipPool.MemberEvent]) {
-        for event in events {
-            if event.isUpdate {
-                react(of: agents[event.observer], toUpdateOf: agents[event.subject], wan: false)
-                continue
-            }
+    func handleLANEvent(_ event: MemberEvent) {
+        let subject = agents[event.subject]
+        let observer = agents[event.observer]
+        if event.isUpdate {
+            return react(of: observer, toUpdateOf: subject, wan: false)
+        }
 
-            // An event about a client agent has no effect if the observer is not tracked, which is the usual case in a
-            // large pool.
-            if !agents[event.observer].isTracked, !agents[event.subject].identity.isServer, !isMultiProcess {
-                recordInTrace(.saw(agent: event.observer, member: event.subject, event.status))
-                continue
-            }
+        // An event about a client agent has no effect if the observer is not tracked, which is the usual case in a
+        // large pool.
+        if !observer.isTracked, !subject.identity.isServer, !isMultiProcess {
+            return recordInTrace(.saw(agent: event.observer, member: event.subject, event.status))
+        }
 
-            let subject = agents[event.subject]
-            let observer = agents[event.observer]
-            if observer.isTracked {
-                countMember(subject, seenBy: observer, as: event.status, network: "lan")
-                observer.savedEventTime.addLine(at: now)
-            }
+        if observer.isTracked {
+            countMember(subject, seenBy: observer, as: event.status, network: "lan")
+            observer.savedEventTime.addLine(at: now)
+        }
 
-            updateServers(of: observer, after: subject, became: event.status)
-            if subject !== observer {
-                membership.knownMembers.record(subject, seenBy: observer, as: event.status, wan: false)
-                react(of: observer, to: subject, being: event.status, hasLeaveIntent: event.hasLeaveIntent)
-            }
+        updateServers(of: observer, after: subject, became: event.status)
+        if subject !== observer {
+            membership.knownMembers.record(subject, seenBy: observer, as: event.status, wan: false)
+            react(of: observer, to: subject, being: event.status, hasLeaveIntent: event.hasLeaveIntent)
         }
     }
 
-    func handleWANEvents(_ events: [GossipPool.MemberEvent]) {
-        for event in events {
-            let subject = agents[event.subject]
-            let observer = agents[event.observer]
-            if event.isUpdate {
-                react(of: observer, toUpdateOf: subject, wan: true)
-                continue
-            }
+    func handleWANEvent(_ event: MemberEvent) {
+        let subject = agents[event.subject]
+        let observer = agents[event.observer]
+        if event.isUpdate {
+            return react(of: observer, toUpdateOf: subject, wan: true)
+        }
 
-            countMember(subject, seenBy: observer, as: event.status, network: "wan")
-            updateRemoteServers(of: observer, after: subject, became: event.status)
+        countMember(subject, seenBy: observer, as: event.status, network: "wan")
+        updateRemoteServers(of: observer, after: subject, became: event.status)
 
-            if subject !== observer {
-                logMemberEvent(subject, seenBy: observer, as: event.status, wan: true)
-                membership.knownMembers.record(subject, seenBy: observer, as: event.status, wan: true)
-            }
+        if subject !== observer {
+            logMemberEvent(subject, seenBy: observer, as: event.status, wan: true)
+            membership.knownMembers.record(subject, seenBy: observer, as: event.status, wan: true)
         }
     }
 
@@ -279,7 +272,7 @@ extension Cluster: MembershipDelegate {
         let isLAN = network == "lan"
         switch status {
         case .alive:
-            observer.metrics.joined(network, at: now)
+            observer.metrics.count(.serfMember, ["join", network], at: now)
             observer.metrics.set(isLAN ? .inLAN : .inWAN, true, at: now)
             if isLAN,
                 let failed = observer.metrics.failures[subject.number],
@@ -289,9 +282,6 @@ extension Cluster: MembershipDelegate {
             }
         case .failed:
             observer.metrics.count(.serfMember, ["failed", network], at: now)
-            observer.metrics.count(.memberlistMessage, ["suspect", network], at: now)
-            observer.metrics.count(.memberlistMessage, ["dead", network], at: now)
-            observer.metrics.count(.memberlistDegraded, ["probe", network], by: 2, at: now)
             if isLAN {
                 observer.metrics.failures[subject.number] = now
             }
@@ -305,5 +295,4 @@ extension Cluster: MembershipDelegate {
             observer.metrics.measure(MetricsKey(.serfSnapshotLine, [network]), since: now, at: now)
         }
     }
-
 }

@@ -61,7 +61,9 @@ extension Cluster {
 
             let holder = cluster.nameHolder(for: agent.identity)
             if let holder, !cluster.membership.hasLostName(holder, to: agent) {
-                let interval = GossipTimings.pushPullInterval(members: cluster.membership.memberCount(seenBy: agent))
+                let interval = GossipTimings.lan.pushPullInterval(
+                    members: cluster.membership.memberCount(seenBy: agent)
+                )
                 return cluster.claimName(for: agent, after: interval)
             }
 

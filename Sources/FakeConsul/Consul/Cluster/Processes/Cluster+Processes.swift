@@ -122,6 +122,7 @@ extension Cluster {
         record(.process(agent: agent.number, .running))
         effects.append(.acceptConnections(agent: agent.number))
         if knowsMembers {
+            agent.hasMembersToRejoin = true
             decideRejoinRaces(of: agent, &plan)
         }
         startProcess(of: agent, plan)
@@ -143,10 +144,14 @@ extension Cluster {
     /// Decides the races between serf's `handleRejoin` and the rest of an agent's start. That join accepts old events,
     /// whereas `retry_join` ignores them. A watch that comes before it finds no server, and backs off.
     private func decideRejoinRaces(of agent: Agent, _ plan: inout AgentPlan) {
-        let joinTime = (isMultiProcess ? GossipDelay.rejoin : .restart).maximum
+        let joinTime = Joins.startDelay.maximum + .milliseconds(1)
         let hasRetryJoin = !isMultiProcess || !agent.configuration.join.lan.isEmpty
         if !hasRetryJoin || random.gossipRaces.chance(Self.rejoinBeforeRetryJoin) {
-            replayEvents(at: agent, after: joinTime)
+            agent.acceptsOldEvents = true
+            // Serf's next line after these events is due just when it may flush again.
+            if random.gossipRaces.chance(Ratio(1, in: 2)) {
+                runAfter(joinTime, at: agent) { _ in agent.savedEventTime.flush() }
+            }
         }
 
         if !agent.identity.isServer, random.gossipRaces.chance(Self.rejoinBeforeWatches) {
@@ -251,11 +256,6 @@ extension Cluster {
 
     // MARK: Leaving (`consul agent/consul/server.go Leave`)
 
-    /// The time that a client agent and a server need to leave one pool. Serf waits for the message to spread.
-    private static let clientLeave: Range<Duration> = .milliseconds(3_400)..<(.milliseconds(3_700))
-    private static let serverLeave: Range<Duration> = .milliseconds(3_900)..<(.milliseconds(4_450))
-    /// The time that serf waits if there are no other members.
-    private static let leavePropagateDelay = Duration.seconds(3)
     /// The maximum time that a server waits to be removed from its Raft group.
     private static let removalGrace = Duration.seconds(5)
 
@@ -264,21 +264,9 @@ extension Cluster {
         log(.info, AgentLog.Line("agent.\(agent.kind)", "\(agent.kind) starting leave"), of: agent)
         agent.hasBegunLeave = true
         let done = { (cluster: Cluster) in cluster.terminate(agent, then: completion) }
-        guard hasPeers(agent) else { return leaveWithoutPeers(agent, then: done) }
-        guard let server = agent.server else {
-            membership.leave(agent, wan: false)
-            return runAfter(random.gossip.duration(in: Self.clientLeave), at: agent, done)
-        }
+        guard let server = agent.server else { return membership.leave(agent, wan: false, then: done) }
 
         giveUpLeadership(of: agent, server) { cluster in cluster.leavePools(agent, server, then: done) }
-    }
-
-    /// Leaves a cluster without other members. Serf still waits once for each pool, and a server waits for its clients.
-    private func leaveWithoutPeers(_ agent: Agent, then done: @escaping (Cluster) -> Void) {
-        membership.knownMembers.recordLeave(of: agent)
-        guard let server = agent.server else { return runAfter(Self.leavePropagateDelay, at: agent, done) }
-        let pools = agent.identity.isInWANPool ? 2 : 1
-        runAfter(Self.leavePropagateDelay * pools, at: agent) { cluster in cluster.drain(agent, server, then: done) }
     }
 
     /// Gives the clients of a leaving server time to notice, then waits for its removal from the Raft group.
@@ -290,11 +278,6 @@ extension Cluster {
         runAfter(time, at: agent) { cluster in
             cluster.awaitRemoval(of: agent, server, until: cluster.now + Self.removalGrace, then: done)
         }
-    }
-
-    private func hasPeers(_ agent: Agent) -> Bool {
-        let wanCount = agent.identity.isInWANPool ? membership.memberCount(seenBy: agent, wan: true) : 1
-        return membership.memberCount(seenBy: agent) + wanCount > 2
     }
 
     /// Transfers leadership to another server. If that fails, the leader removes itself from the Raft group.
@@ -314,18 +297,10 @@ extension Cluster {
     }
 
     private func leavePools(_ agent: Agent, _ server: Server, then done: @escaping (Cluster) -> Void) {
-        var wanTime = Duration.zero
-        if agent.identity.isInWANPool {
-            membership.leave(agent, wan: true)
-            wanTime = random.gossip.duration(in: Self.serverLeave)
+        let leaveLAN = { (cluster: Cluster) in
+            cluster.membership.leave(agent, wan: false) { $0.drain(agent, server, then: done) }
         }
-
-        runAfter(wanTime, at: agent) { cluster in
-            cluster.membership.leave(agent, wan: false)
-            cluster.runAfter(cluster.random.gossip.duration(in: Self.serverLeave), at: agent) { cluster in
-                cluster.drain(agent, server, then: done)
-            }
-        }
+        agent.identity.isInWANPool ? membership.leave(agent, wan: true, then: leaveLAN) : leaveLAN(self)
     }
 
     private func awaitRemoval(

@@ -59,7 +59,9 @@ extension Cluster {
         if requests.hasClientAwaitingRetry(where: canReachLeader) {
             return next
         }
-        guard machines.messageCount > 0 || tcp.isRecovering || includingDelays else { return nil }
+        guard machines.messageCount > 0 || tcp.isRecovering || includingDelays || membership.hasBriefRequests else {
+            return nil
+        }
         return requests.canProgress(includingDelays: includingDelays) ? next : nil
     }
 

@@ -302,6 +302,36 @@ struct ClusterGossipTests {
         let client = try require(harness.send("GET", "/v1/agent/self", at: "c1"))
         expect(client.text, contains: #""known_servers":"3""#)
     }
+
+    @Test func clients_beginWithAnyServer() throws {
+        let firstServers = try (UInt64(1)...8).flatMap { seed in
+            try TestWorld(servers: 3, clients: 6, seed: seed).cluster.agents.suffix(6).map(\.servers.first)
+        }
+        expectEqual(Set(firstServers), [0, 1, 2])
+    }
+
+    @Test func follower_losesTheLeadersAddress_whenTheClientsCannotReachTheLeader() throws {
+        let world = try settled(clients: 5)
+        let leader = try require(world.leader)
+        let observer = follower(of: world)
+        try world.inject(.oneWay(from: [.clients], to: [.leader]))
+        try world.inject(.oneWay(from: [.leader], to: [.clients]))
+        expect(world.wait(.seconds(600)) { status(leader, by: observer, in: world) == .failed })
+        expect(leader.isLeader)
+        expect(!world.cluster.membership.canLookUp(leader, from: observer))
+    }
+
+    /// The leave only arrives if an exchange of state happens to fall into its last three seconds.
+    @Test func node_mostlyBecomesCritical_whenItLeavesWithoutUDP() throws {
+        let critical = try (UInt64(1)...8).count { seed in
+            let world = try settled(servers: 1, clients: 4, seed: seed)
+            try world.inject(.partition([["s1"], ["c1"], ["c2"], ["c3"], ["c4"]], only: .udp))
+            try world.inject(.leave("c1"))
+            world.advance(by: .seconds(60))
+            return serfHealth("c1", in: world) == .critical
+        }
+        expectAtLeast(critical, 5)
+    }
 }
 
 /// Servers of several datacenters.

@@ -54,9 +54,9 @@ struct MissedGossipTests {
         expectEqual(Self.eventNames(at: "c1", in: world), ["deploy"])
     }
 
-    @Test func events_keepTheirOrder_inASmallPool() throws {
+    @Test func events_keepTheirOrder_ifTheyFitIntoOnePacket() throws {
         let world = try TestWorld(servers: 1, clients: 1)
-        let names = (0..<20).map { "e\($0)" }
+        let names = (0..<10).map { "e\($0)" }
         for name in names {
             try world.json("PUT", "/v1/event/fire/" + name, at: "s1")
         }

@@ -57,6 +57,7 @@ struct RateLimitRetryTests {
     /// A real cluster accepted 8 writes a second, and rejected 1.2 to 1.6% of them and 3% of the renewals.
     @Test func flood_slowsWritersAndRenewals_butHardlyFailsThem() throws {
         let world = try cluster(#""write_rate":10"#)
+        try world["c1"].servers.prefer(require(world.leader).number)
         let sessions = try (0..<10).map { _ in
             try require(
                 world.json(

@@ -41,6 +41,30 @@ struct PeriodicWorkTests {
         expect((world.now - start) / .milliseconds(1), isIn: expected)
     }
 
+    /// With Consul 1.7.3, the median at a slow leader was 603 to 618 ms. A blocked port keeps the pool awake.
+    @Test(arguments: [false, true])
+    func probes_takeARoundTrip_andAreCountedOnce(isAwake: Bool) throws {
+        func probes(_ suffix: String, _ labels: [String: String] = [:]) throws -> Double {
+            let labels = labels.merging(["network": "lan"]) { $1 }
+            return try world.cluster.metricValue(
+                named: "consul.memberlist.probeNode" + suffix,
+                labels: labels,
+                of: world["c1"]
+            )
+        }
+
+        try world.inject(.slow("c1", latency: .milliseconds(300)))
+        if isAwake {
+            try world.inject(.oneWay(from: ["s1"], to: ["s2"], only: .udp))
+        }
+
+        let before = try probes("_count")
+        world.advance(by: .seconds(60))
+        expectEqual(world.cluster.membership.nextDeadline != nil, isAwake)
+        expect(try probes("", ["quantile": "0.5"]), isIn: 600...603)
+        expect(try probes("_count") - before, isIn: 58...62)
+    }
+
     @Test func idleCluster_countsCommits_withoutEntries() throws {
         let index = try leaderMetric("raft.last_index")
         let commits = try leaderMetric("raft.commitTime_count")

@@ -230,12 +230,10 @@ package final class AgentMemory {
     var metrics: Metrics
     /// The latest user events that the agent has received.
     var events = RecentEntries<UserEvent>(capacity: 256)
-    /// The user events that a tracked agent keeps for restarted members, including those that are not meant for itself.
-    var eventBuffer = RecentEntries<UserEvent>(capacity: GossipEvent.bufferSize)
-    /// The time at which the latest user event arrives.
-    var lastEventArrival = Instant(nanoseconds: .min)
-    /// The events that gossip has not delivered to the agent, by chance or because of a fault. Oldest first.
-    var missedEvents: [GossipEvent] = []
+    /// True if the previous process has left members in serf's snapshot.
+    var hasMembersToRejoin = false
+    /// True if the agent's next join delivers the events since the last one in its snapshot.
+    var acceptsOldEvents = false
     /// The tokens, policies and roles that the agent has read from servers.
     var aclCache: AgentACLCache
     /// The central configuration that proxies have been registered with.

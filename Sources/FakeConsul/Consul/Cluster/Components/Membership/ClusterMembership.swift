@@ -8,15 +8,21 @@ protocol MembershipDelegate: AnyObject {
     func log(_ level: LogLevel, _ line: @autoclosure () -> AgentLog.Line, of agent: Agent)
     /// Called before the pools handle a timer, or a change of processes or links.
     func membersWillChange()
-    /// Handles the events of one datacenter's pool. The delegate may change the pools while it does.
-    func handleLANEvents(_ events: [GossipPool.MemberEvent])
-    func handleWANEvents(_ events: [GossipPool.MemberEvent])
+    /// Called before the pools learn of a change to the links.
+    func gossipLinksWillChange()
+
+    // The outputs of the pools. The delegate may change the pools while it handles them.
+    func handleLANEvent(_ event: MemberEvent)
+    func handleWANEvent(_ event: MemberEvent)
+    func receive(_ event: SerfEvent, at agent: Agent)
+    func write(_ line: GossipLogLine, wan: Bool)
+    func count(_ metric: GossipMetric, at agent: Agent, wan: Bool)
 }
 
 /// The gossip pools of a cluster, which determine how agents see each other.
 ///
-/// This class passes changes of processes and links to the pools, runs their timer, and reports the resulting member
-/// events to its delegate.
+/// This class passes changes of processes and links to the pools, runs their timer, and reports their outputs to its
+/// delegate.
 final class ClusterMembership {
     /// The state of an agent's process, as far as the pools know it.
     private struct Process {
@@ -25,6 +31,16 @@ final class ClusterMembership {
         var address: String
         var tags: StringMap
     }
+
+    /// A join or a leave that a pool is working on.
+    private struct Request {
+        let agent: Int
+        /// True if it takes only a moment, so that a paused clock advances until it completes.
+        let isBrief: Bool
+        let completion: Completion
+    }
+
+    typealias Completion = (Cluster, ConnectionFailure?) -> Void
 
     /// The largest cluster in which every agent logs and counts the member events of its gossip pool.
     private static let maxFullyTrackedAgents = 100
@@ -41,10 +57,18 @@ final class ClusterMembership {
     private var timer: (event: EventID, deadline: Instant)?
     /// The time from which `takeLogLines` may return a line.
     private(set) var nextLogTime: Instant?
-    /// The Lamport time of the next user event, by datacenter. It starts at 1.
-    private var eventClocks: [String: UInt64] = [:]
-    /// The time by which all user events so far have reached all agents.
-    private var eventsArriveBy = Instant(nanoseconds: .min)
+    private var gossipLinks = GossipLinks.healthy
+    /// The members that each agent ignores, in its LAN pool (false) and in the WAN pool (true).
+    private var ignoredMembers: [Bool: [Int: Set<Int>]] = [:]
+    private var requests: [Int: Request] = [:]
+    private var lastRequest = 0
+    /// True if the agents that start next belong to a cluster that has been running for a while, so that they know each
+    /// other without a join.
+    var startsFormed = false
+    /// True while agents start from a checkpoint.
+    private(set) var isRestoring = false
+    /// The first time at which a large pool has met a fault that it doesn't model.
+    private(set) var ignoredFaultTime: Instant?
 
     init(on machines: Machines<Cluster>, effects: EffectQueue, random: SeededRandom, isMultiProcess: Bool) {
         self.machines = machines
@@ -81,9 +105,7 @@ final class ClusterMembership {
 
     /// Returns the number of members that an agent sees in one of its pools, itself included.
     func memberCount(seenBy agent: Agent, wan: Bool = false) -> Int {
-        wan
-            ? gossip.wan.knownCount(by: agent.number)
-            : gossip.lan[agent.identity.datacenter]?.knownCount(by: agent.number) ?? 0
+        gossip.pool(of: agent, wan: wan)?.knownCount(by: agent.number) ?? 0
     }
 
     /// Returns how an agent sees another of its datacenter, or how a server sees one of another datacenter.
@@ -95,39 +117,36 @@ final class ClusterMembership {
             : wanStatus(of: subject, seenBy: observer)
     }
 
-    /// Returns the agents of the same datacenter that an agent's gossip reaches, itself included.
-    func gossipReach(of agent: Agent) -> [Agent] {
-        let agents = agents
-        return gossip.lan[agent.identity.datacenter]?.reached(from: agent.number).map { agents[$0] } ?? []
-    }
-
     func wanStatus(of subject: Agent, seenBy observer: Agent) -> Member.Status {
-        gossip.wan.listedStatus(of: subject.number, seenBy: observer.number)
+        gossip.wan?.listedStatus(of: subject.number, seenBy: observer.number) ?? .none
     }
 
-    /// Returns true if a server can find another by its address. For this, gossip must see the other as alive.
-    func canLookUp(_ target: Agent, from agent: Agent) -> Bool {
+    /// Returns true if an agent sees another as alive, or as leaving. Serf can list a live member as leaving for good,
+    /// if the member has never heard of a force-leave.
+    func isReached(_ target: Agent, by agent: Agent) -> Bool {
         switch status(of: target, seenBy: agent) {
-        case .alive, .leaving: target.identity.isServer
+        case .alive, .leaving: true
         case .none, .left, .failed: false
         }
     }
 
+    /// Returns true if a server can find another by its address.
+    func canLookUp(_ target: Agent, from agent: Agent) -> Bool {
+        target.identity.isServer && isReached(target, by: agent)
+    }
+
     /// Returns true while the members of a pool still know an agent by its former address, and ignore it.
     func isRejected(_ agent: Agent, wan: Bool = false) -> Bool {
-        let pool = wan ? gossip.wan : gossip.lan[agent.identity.datacenter]
-        return pool?.rejects(agent.number) == true
+        gossip.pool(of: agent, wan: wan)?.rejects(agent.number) == true
+    }
+
+    func isInLargePool(_ agent: Agent, wan: Bool) -> Bool {
+        gossip.pool(of: agent, wan: wan) is LargeGossipPool
     }
 
     /// Returns true if an agent is known to see all members of its LAN pool as alive, without checking each of them.
     func seesAllMembers(_ agent: Agent) -> Bool {
-        gossip.lan[agent.identity.datacenter]?.seesAll(agent.number) == true
-    }
-
-    /// Returns true if an agent can run a push/pull exchange with another member of its LAN pool.
-    func canExchangeState(_ agent: Agent, with other: Agent) -> Bool {
-        gossip.lan[agent.identity.datacenter]?.canCommunicate(agent.number, other.number) == true
-            && status(of: other, seenBy: agent) == .alive
+        (gossip.pool(of: agent) as? LargeGossipPool)?.seesAll(agent.number) == true
     }
 
     /// Returns the running peers of an agent: the other agents of its datacenter or, for the WAN pool, the servers of
@@ -163,13 +182,38 @@ final class ClusterMembership {
         }
 
         if changed == nil {
-            let gossipLinks = links.isHealthy ? .healthy : GossipLinks(links, machines: agents.map(\.machine))
-            gossip.inAll { [now] in $0.linksChanged(gossipLinks, at: now) }
+            updateLinks()
+        }
+        if startsFormed {
+            startsFormed = false
+            gossip.simulated.forEach { $0.form(at: now) }
         }
 
         started.forEach(join)
-        deliverEvents()
+        deliverOutputs()
     }
+
+    private func updateLinks() {
+        let new = links.isHealthy ? .healthy : GossipLinks(links, machines: agents.map(\.machine))
+        guard new != gossipLinks else { return }
+
+        delegate.gossipLinksWillChange()
+        gossipLinks = new
+        for pool in gossip.all {
+            pool.linksChanged(new, at: now)
+        }
+
+        guard ignoredFaultTime == nil, gossip.large.contains(where: \.ignoresFault) else { return }
+
+        ignoredFaultTime = now
+        for agent in delegate.serverAgents {
+            delegate.log(.warn, AgentLog.Line("sim", Self.ignoredFaultMessage), of: agent)
+        }
+    }
+
+    static let ignoredFaultMessage =
+        "the gossip of more than \(LargeGossipPool.threshold) agents ignores packet loss, long delays, blocked UDP and "
+        + "partial partitions; test these faults with fewer agents"
 
     /// Stops or restores an agent's gossip in its LAN pool, while its process keeps running.
     func setGossip(of agent: Agent, isOn: Bool) {
@@ -187,8 +231,13 @@ final class ClusterMembership {
     func track(_ agent: Agent) {
         guard !agent.isTracked else { return }
         agent.isTracked = true
-        updatePool(of: agent) { $0.track(agent.number, at: $1) }
+        updatePool(of: agent) { ($0 as? LargeGossipPool)?.track(agent.number, at: $1) }
         agent.metrics.joined("lan", times: memberCount(seenBy: agent) - 1, at: agent.startedAt)
+    }
+
+    /// Returns true if the pools know of an agent's current process.
+    func hasStarted(_ agent: Agent) -> Bool {
+        processes[agent.number]?.incarnation == agent.incarnation
     }
 
     /// Notifies the pools if an agent's process has changed.
@@ -202,11 +251,16 @@ final class ClusterMembership {
             guard before.condition != condition else { return false }
 
             processes[number]?.condition = condition
-            gossip.inPools(of: agent) { [now] pool in
+            if condition == .dead, !requests.isEmpty {
+                requests = requests.filter { $0.value.agent != number }
+            }
+
+            for wan in agent.identity.poolsAreWAN {
+                let pool = gossip.pool(of: agent, wan: wan)
                 switch condition {
-                case .running: pool.resumed(number, at: now)
-                case .frozen: pool.froze(number, at: now)
-                case .dead: pool.stopped(number, at: now)
+                case .running: pool?.resumed(number, at: now)
+                case .frozen: pool?.froze(number, at: now)
+                case .dead: pool?.stopped(number, at: now)
                 }
             }
 
@@ -224,39 +278,36 @@ final class ClusterMembership {
 
         guard condition != .dead else { return false }
 
-        gossip.recordSettings(of: agent)
-        // A server in a process of its own is accepted at its new address at once.
-        let isServer = agent.identity.isServer
-        let hasMoved = before != nil && before?.address != address
-        let isElsewhere = hasMoved && !(isServer && isMultiProcess)
         if agents.count <= Self.maxFullyTrackedAgents {
             agent.isTracked = true
         }
 
-        let isAggregated = before == nil && !agent.isTracked && needsAggregation(agent.identity.datacenter)
-        gossip.inPools(of: agent) { [now] pool in
-            pool.started(
-                number,
-                atNewAddress: isElsewhere,
-                resolvesConflicts: !isServer,
-                aggregated: isAggregated,
-                at: now
-            )
-            if let before, before.tags != tags {
-                pool.changedTags(of: number)
-            }
+        let isServer = agent.identity.isServer
+        let advertisedTimeout = agent.configuration.leave.advertisedReconnectTimeout
+        for wan in agent.identity.poolsAreWAN {
+            var process = GossipProcess(timings: GossipTimings(agent.configuration, wan: wan))
+            // A server in a process of its own is accepted at its new address at once.
+            process.hasNewAddress = before != nil && before?.address != address && !(isServer && isMultiProcess)
+            process.hasNewTags = before != nil && before?.tags != tags
+            process.reconnectTimeout = !wan && advertisedTimeout > .zero ? advertisedTimeout : nil
+            process.resolvesConflicts = !isServer
+            process.lastEventTime = wan ? 0 : agent.savedEventTime.onDisk
+            process.isObserved = agent.configuration.isObserved
+            process.isAggregated = !agent.isTracked
+            (gossip.pool(of: agent, wan: wan) ?? addPool(of: agent, wan: wan)).started(number, as: process, at: now)
         }
 
         return true
     }
 
-    /// Returns true if there are too many agents to simulate every agent's view of every other agent.
-    private func needsAggregation(_ datacenter: String) -> Bool {
-        if isMultiProcess {
-            return false
-        }
-        return agents.count > 1_000
-            || !agents.lazy.filter { $0.identity.datacenter == datacenter }.dropFirst(128).isEmpty
+    private func addPool(of agent: Agent, wan: Bool) -> any GossipPool {
+        // The agents of a multi-process cluster start one by one, even if a checkpoint later restores them together.
+        let datacenter = agent.identity.datacenter
+        let size =
+            isMultiProcess ? 1 : agents.count { wan ? $0.identity.isInWANPool : $0.identity.datacenter == datacenter }
+        let pool = gossip.addPool(of: agent, wan: wan, size: size)
+        pool.linksChanged(gossipLinks, at: now)
+        return pool
     }
 
     // MARK: Joining and leaving
@@ -266,56 +317,64 @@ final class ClusterMembership {
         gossip.federate(datacenter, with: other)
     }
 
-    /// Starts to join an agent to the pool of `contact`. The caller must call `deliverEvents` afterwards.
-    ///
-    /// - Returns: the time at which both agents know each other.
-    func beginJoin(of agent: Agent, to contact: Agent, wan: Bool, after delay: GossipDelay = .join) -> Instant {
-        let join = { [now] (pool: inout GossipPool) in
-            pool.joined(agent.number, to: contact.number, after: delay, at: now)
+    /// Joins an agent to the pool of `contact`, and calls `completion` once the two have exchanged their state.
+    func join(_ agent: Agent, to contact: Agent, wan: Bool, then completion: @escaping Completion = { _, _ in }) {
+        let ignoresOldEvents = wan || !agent.acceptsOldEvents
+        let isBrief =
+            links[contact.machine] == .running && links.carriesGossip(between: agent.machine, and: contact.machine)
+        request(by: agent, wan: wan, isBrief: isBrief) { pool, request in
+            pool.join(agent.number, to: contact.number, ignoringOldEvents: ignoresOldEvents, request: request, at: now)
+        } then: { cluster, failure in
+            if failure == nil, !wan {
+                agent.acceptsOldEvents = false
+            }
+            completion(cluster, failure)
         }
-        return wan ? gossip.inWAN(join) : gossip.inLAN(of: agent, join)
     }
 
-    /// Returns true if the agent's last join to a pool failed, and clears that flag.
-    func takeFailedJoin(of agent: Agent, wan: Bool) -> Bool {
-        let take = { (pool: inout GossipPool) in pool.takeFailedJoin(of: agent.number) }
-        return wan ? gossip.inWAN(take) : gossip.inLAN(of: agent, take)
-    }
-
-    /// Announces to the other members of a pool that an agent leaves it.
-    func leave(_ agent: Agent, wan: Bool) {
+    /// Makes an agent leave a pool, and calls `completion` once the news has had time to spread.
+    func leave(_ agent: Agent, wan: Bool, then completion: @escaping (Cluster) -> Void) {
         knownMembers.recordLeave(of: agent, wan: wan)
-        updatePool(of: agent, wan: wan) { $0.leaves(agent.number, at: $1) }
+        request(by: agent, wan: wan, isBrief: false) { pool, request in
+            pool.leave(agent.number, request: request, at: now)
+        } then: { cluster, _ in
+            completion(cluster)
+        }
     }
 
-    /// Marks a member as left in its datacenter's pool and, if it is a server, in the WAN pool.
+    /// Marks a member as left in its datacenter's pool and then, if it is a server, in the WAN pool.
     ///
-    /// - Returns: the time for which the agent waits before it prunes a live member, in one pool after the other.
-    @discardableResult
-    func forceLeave(_ subject: Agent, by agent: Agent, prune: Bool, onlyWAN: Bool = false) -> Duration {
-        func delay(in pool: GossipPool?) -> Duration {
-            prune && pool?.delaysPruning(of: subject.number, by: agent.number) == true
-                ? GossipTimings.pruneDelay : .zero
-        }
-
-        let lanDelay = onlyWAN ? .zero : delay(in: gossip.lan[agent.identity.datacenter])
-        if !onlyWAN {
-            updatePool(of: agent) { $0.forcedToLeave(subject.number, by: agent.number, prune: prune, at: $1) }
-        }
-
-        guard agent.identity.isInWANPool, subject.identity.isInWANPool else { return lanDelay }
-
-        let wanDelay = delay(in: gossip.wan)
-        if lanDelay > .zero {
-            machines.runAfter(lanDelay, at: agent) { cluster in
-                cluster.membership.forceLeave(subject, by: agent, prune: prune, onlyWAN: true)
+    /// - Parameter subject: nil for a name that no member has. Serf announces that all the same.
+    func forceLeave(
+        _ subject: Agent?,
+        by agent: Agent,
+        prune: Bool,
+        onlyWAN: Bool = false,
+        then completion: @escaping (Cluster) -> Void = { _ in }
+    ) {
+        request(by: agent, wan: onlyWAN, isBrief: true) { pool, request in
+            pool.forceLeave(subject?.number ?? -1, by: agent.number, prune: prune, request: request, at: now)
+        } then: { cluster, _ in
+            guard !onlyWAN, let subject, cluster.membership.wanStatus(of: subject, seenBy: agent) != .none else {
+                return completion(cluster)
             }
-        } else {
-            updatePool(of: agent, wan: true) {
-                $0.forcedToLeave(subject.number, by: agent.number, prune: prune, at: $1)
-            }
+            cluster.membership.forceLeave(subject, by: agent, prune: prune, onlyWAN: true, then: completion)
         }
-        return lanDelay + wanDelay
+    }
+
+    /// True if a client's request may be waiting for a few messages of gossip.
+    var hasBriefRequests: Bool { requests.values.contains(where: \.isBrief) }
+
+    private func request(
+        by agent: Agent,
+        wan: Bool,
+        isBrief: Bool,
+        _ begin: (any GossipPool, _ request: Int) -> Void,
+        then completion: @escaping Completion
+    ) {
+        lastRequest += 1
+        requests[lastRequest] = Request(agent: agent.number, isBrief: isBrief, completion: completion)
+        updatePool(of: agent, wan: wan) { pool, _ in begin(pool, lastRequest) }
     }
 
     /// A member whose name matches that of a `force-leave` request, ignoring case.
@@ -358,21 +417,28 @@ final class ClusterMembership {
 
     /// Returns true if the members would accept another agent under the name of its current holder.
     func hasLostName(_ holder: Agent, to agent: Agent) -> Bool {
-        let witness = gossipReach(of: agent).first { $0 !== holder && $0.identity.nameClaim == .holds }
-        guard let witness, let pool = gossip.lan[agent.identity.datacenter] else {
+        guard let witness = contact(of: agent, wan: false, except: holder),
+            let pool = gossip.pool(of: agent) as? SerfPool
+        else {
             return links[holder.machine] == .dead
         }
-        return !pool.canCommunicate(holder.number, witness.number)
-            && pool.acceptsNewAddress(of: holder.number, seenBy: witness.number, at: now)
+        return pool.acceptsNewAddress(of: holder.number, seenBy: witness.number, at: now)
     }
 
     /// Makes the members accept an agent that they have ignored, because it now holds its name.
     func acceptNameClaim(of agent: Agent) {
         updateIgnoredMembers(after: agents)
-        updatePool(of: agent) { $0.accept(agent.number, at: $1) }
+        for wan in agent.identity.poolsAreWAN {
+            contact(of: agent, wan: wan).map { join(agent, to: $0, wan: wan) }
+        }
+    }
 
-        if agent.identity.isInWANPool {
-            updatePool(of: agent, wan: true) { $0.accept(agent.number, at: $1) }
+    /// Returns a member with which an agent can exchange its state, and which holds its own name.
+    private func contact(of agent: Agent, wan: Bool, except excluded: Agent? = nil) -> Agent? {
+        agents.first { other in
+            other !== agent && other !== excluded && other.identity.nameClaim == .holds
+                && gossip.pool(of: agent, wan: wan)?.listedStatus(of: other.number, seenBy: agent.number) == .alive
+                && links[other.machine] == .running && links.carriesGossip(between: agent.machine, and: other.machine)
         }
     }
 
@@ -381,9 +447,7 @@ final class ClusterMembership {
     /// still see the agent, and can call it.
     private func updateIgnoredMembers(after started: [Agent]) {
         let duplicates = isMultiProcess ? agents.filter { $0.identity.nameClaim != .holds } : []
-        let areKnown =
-            !duplicates.isEmpty || !gossip.wan.ignoredMembers.isEmpty
-            || gossip.lan.values.contains { !$0.ignoredMembers.isEmpty }
+        let areKnown = !duplicates.isEmpty || !ignoredMembers.isEmpty
         for observer in areKnown ? agents : started {
             let settings = observer.configuration.join
             if settings.lanAllowed == nil, settings.wanAllowed == nil, !areKnown {
@@ -400,8 +464,7 @@ final class ClusterMembership {
                 (false, settings.lanAllowed ?? []),
                 (true, settings.wanAllowed ?? []),
             ] {
-                let pool = wan ? gossip.wan : gossip.lan[observer.identity.datacenter]
-                let known = pool?.ignoredMembers[observer.number] ?? []
+                let known = ignoredMembers[wan]?[observer.number] ?? []
                 if allowed.isEmpty, known.isEmpty, ignored.isEmpty {
                     continue
                 }
@@ -416,11 +479,8 @@ final class ClusterMembership {
                     }
 
                 let numbers = Set(disallowed.map(\.number))
-                if wan {
-                    gossip.inWAN { $0.ignoredMembers[observer.number] = numbers.union(ignored) }
-                } else {
-                    gossip.inLAN(of: observer) { $0.ignoredMembers[observer.number] = numbers.union(ignored) }
-                }
+                ignoredMembers[wan, default: [:]][observer.number] = numbers.union(ignored)
+                gossip.pool(of: observer, wan: wan)?.setIgnored(numbers.union(ignored), by: observer.number, at: now)
 
                 for member in otherMembers(of: observer, wan: wan)
                 where numbers.contains(member.number) && !known.contains(member.number) {
@@ -441,39 +501,40 @@ final class ClusterMembership {
         delegate.log(.warn, AgentLog.Line(loggerName, message), of: observer)
     }
 
-    // MARK: User events
+    // MARK: Events
 
-    /// True if a user event has not yet arrived at all agents that gossip reaches.
-    var hasEventsInTransit: Bool { now < eventsArriveBy }
-
-    /// Returns the Lamport time of the next user event in a datacenter.
-    func eventTime(in datacenter: String) -> UInt64 {
-        eventClocks[datacenter, default: 1]
+    /// Returns the Lamport time of the next event that an agent would broadcast.
+    func eventTime(of agent: Agent) -> UInt64 {
+        gossip.pool(of: agent)?.eventTime(of: agent.number) ?? 1
     }
 
-    func advanceEventTime(in datacenter: String) {
-        eventClocks[datacenter, default: 1] += 1
+    /// Broadcasts an event in an agent's datacenter. The agent itself receives it at once.
+    func broadcast(_ event: SerfEvent, from agent: Agent) {
+        updatePool(of: agent) { $0.broadcast(event, from: agent.number, at: $1) }
     }
 
-    /// Records that a user event is on its way to an agent.
-    func expectEvent(at time: Instant) {
-        eventsArriveBy = max(eventsArriveBy, time)
-    }
+    // MARK: Outputs
 
-    // MARK: Member events
+    /// The time at which the pools next change by themselves; nil if they have settled for good.
+    var nextDeadline: Instant? { timer?.deadline }
 
-    /// The time at which the pools next change by themselves; nil if they have converged.
-    var nextDeadline: Instant? { gossip.nextDeadline }
-
-    /// Delivers the pools' member events to the delegate, and schedules the timer.
-    func deliverEvents() {
-        for datacenter in gossip.datacenters {
-            delegate.handleLANEvents(gossip.takeLANEvents(of: datacenter))
+    /// Delivers the pools' outputs to the delegate, and schedules the timer.
+    private func deliverOutputs() {
+        let pools = gossip.all
+        for pool in pools {
+            let outputs = pool.takeOutputs()
+            if !outputs.isEmpty {
+                deliver(outputs, wan: pool === gossip.wan)
+            }
         }
-        delegate.handleWANEvents(gossip.inWAN { $0.takeMemberEvents() })
 
-        nextLogTime = gossip.nextLogTime
-        let deadline = gossip.nextDeadline
+        var deadline: Instant?
+        nextLogTime = nil
+        for pool in pools {
+            deadline = .earlier(deadline, pool.nextDeadline)
+            nextLogTime = .earlier(nextLogTime, pool.nextLogTime)
+        }
+
         guard deadline != timer?.deadline else { return }
 
         if let timer {
@@ -485,55 +546,86 @@ final class ClusterMembership {
         }
     }
 
-    func takeLogLines(upTo limit: Instant) -> [(line: GossipLog.Line, wan: Bool)] {
-        defer { nextLogTime = gossip.nextLogTime }
+    private func deliver(_ outputs: [GossipOutput], wan: Bool) {
+        for output in outputs {
+            switch output {
+            case .member(let event):
+                wan ? delegate.handleWANEvent(event) : delegate.handleLANEvent(event)
+            case .event(let event, let member):
+                delegate.receive(event, at: agents[member])
+            case .line(let line):
+                delegate.write(line, wan: wan)
+            case .metric(let metric, let member):
+                delegate.count(metric, at: agents[member], wan: wan)
+            case .completed(let number, let failure):
+                guard let request = requests.removeValue(forKey: number) else { continue }
+                machines.runAfter(.zero, at: agents[request.agent]) { request.completion($0, failure) }
+            }
+        }
+    }
+
+    func takeLogLines(upTo limit: Instant) -> [(line: GossipLogLine, wan: Bool)] {
+        defer { nextLogTime = gossip.all.compactMap(\.nextLogTime).min() }
         return gossip.takeLogLines(upTo: limit)
     }
 
     func gauges(of agent: Agent, wan: Bool) -> GossipGauges {
-        let read = { [now] (pool: inout GossipPool) in pool.gauges(of: agent.number, at: now) }
-        return wan ? gossip.inWAN(read) : gossip.inLAN(of: agent, read)
+        gossip.pool(of: agent, wan: wan)?.gauges(of: agent.number, at: now) ?? GossipGauges()
+    }
+
+    /// Returns the time for which an agent's metrics have come from simulated messages.
+    func awakeTime(of agent: Agent, wan: Bool, until time: Instant) -> Duration {
+        gossip.pool(of: agent, wan: wan)?.awakeTime(of: agent.number, until: time) ?? .zero
+    }
+
+    /// Returns the round trips to the members that an agent probes, sorted.
+    func roundTrips(from agent: Agent, wan: Bool) -> [Duration] {
+        gossip.pool(of: agent, wan: wan)?.roundTrips(from: agent.number).sorted() ?? []
     }
 
     private func membersWillChange() {
         delegate.membersWillChange()
-        if agents.first?.configuration.isObserved == true {
-            gossip.inAll { [now] in $0.sampleStates(upTo: now) }
+        if !gossip.large.isEmpty {
+            gossip.large.forEach { $0.sampleStates(upTo: now) }
         }
     }
 
     private func timerFired() {
         timer = nil
         membersWillChange()
-        gossip.inAll { [now] in $0.advance(to: now) }
-        deliverEvents()
+        for pool in gossip.all {
+            pool.advance(to: now)
+        }
+        deliverOutputs()
     }
 
-    /// Passes an input to one of an agent's pools, and delivers the resulting member events.
-    private func updatePool(of agent: Agent, wan: Bool = false, _ input: (inout GossipPool, Instant) -> Void) {
-        if wan {
-            gossip.inWAN { input(&$0, now) }
-        } else {
-            gossip.inLAN(of: agent) { input(&$0, now) }
-        }
-        deliverEvents()
+    /// Passes an input to one of an agent's pools, and delivers the resulting outputs.
+    private func updatePool(of agent: Agent, wan: Bool = false, _ input: (any GossipPool, Instant) -> Void) {
+        guard let pool = gossip.pool(of: agent, wan: wan) else { return }
+
+        membersWillChange()
+        input(pool, now)
+        deliverOutputs()
     }
 
     // MARK: Checkpoints
 
-    /// The state that a checkpoint keeps.
+    /// The state that a checkpoint keeps. The views are keyed by agent number.
     struct Snapshot {
         var federations: [String: String] = [:]
-        var eventClocks: [String: UInt64] = [:]
-        var lan: [String: [MemberCheckpoint]] = [:]
-        var wan: [MemberCheckpoint] = []
+        var lan: [String: [Int: SerfView]] = [:]
+        var wan: [Int: SerfView] = [:]
     }
 
-    /// The current state; nil while a pool has not converged.
+    /// The current state; nil while news is spreading, or if a pool is large.
     var snapshot: Snapshot? {
-        let lan = gossip.lan.compactMapValues(\.checkpoint)
-        guard let wan = gossip.wan.checkpoint, lan.count == gossip.lan.count else { return nil }
-        return Snapshot(federations: gossip.federations, eventClocks: eventClocks, lan: lan, wan: wan)
+        guard requests.isEmpty, gossip.large.isEmpty, !gossip.simulated.contains(where: \.isBusy) else { return nil }
+
+        return Snapshot(
+            federations: gossip.federations,
+            lan: gossip.lan.compactMapValues { ($0 as? SerfPool)?.checkpoint },
+            wan: (gossip.wan as? SerfPool)?.checkpoint ?? [:]
+        )
     }
 
     /// Restores a snapshot in a new cluster.
@@ -541,21 +633,38 @@ final class ClusterMembership {
     /// - Parameter startAgents: starts the agents. They need the federations, and the pools need them.
     func restore(_ snapshot: Snapshot, startAgents: () throws(FormatError) -> Void) throws(FormatError) {
         gossip.federations = snapshot.federations
-        eventClocks = snapshot.eventClocks
+        isRestoring = true
         try startAgents()
+        isRestoring = false
 
-        for datacenter in gossip.datacenters {
-            guard let agent = agents.first(where: { $0.identity.datacenter == datacenter }) else { continue }
-            updatePool(of: agent) { $0.resume(snapshot.lan[datacenter] ?? [], at: $1) }
+        for view in snapshot.lan.values.flatMap(\.values) + snapshot.wan.values {
+            guard (view.order + view.peers.keys + view.members.keys).allSatisfy(agents.indices.contains) else {
+                throw FormatError("checkpoint refers to an unknown member")
+            }
         }
 
-        if let agent = agents.first {
-            updatePool(of: agent, wan: true) { $0.resume(snapshot.wan, at: $1) }
+        for (datacenter, pool) in gossip.lan {
+            (pool as? SerfPool)?.resume(snapshot.lan[datacenter] ?? [:], at: now)
         }
+        (gossip.wan as? SerfPool)?.resume(snapshot.wan, at: now)
+        deliverOutputs()
+    }
+}
+
+extension Instant? {
+    fileprivate static func earlier(_ a: Instant?, _ b: Instant?) -> Instant? {
+        guard let a, let b else { return a ?? b }
+        return a < b ? a : b
     }
 }
 
 extension Links {
+    /// Returns true if two members can connect to each other, even if only after many attempts.
+    func carriesGossip(between a: MachineID, and b: MachineID) -> Bool {
+        passesBothWays(.gossipTCP, between: a, and: b)
+            && quality(from: a, to: b).latency + quality(from: b, to: a).latency < GossipTimings.lan.tcpTimeout
+    }
+
     /// Returns true if an agent is dead for a reason other than a fault. In multi-process mode, this means that its
     /// real process has exited.
     func hasProcessEnded(_ agent: Agent) -> Bool {

@@ -3,10 +3,13 @@
 /// The gossip pools of a cluster: a LAN pool for each datacenter, and a WAN pool for all servers. Members are
 /// identified by their agent numbers.
 struct GossipPools {
-
     /// The LAN pools, by datacenter.
-    private(set) var lan: [String: GossipPool] = [:]
-    private(set) var wan: GossipPool
+    private(set) var lan: [String: any GossipPool] = [:]
+    private(set) var wan: (any GossipPool)?
+    /// All pools, in the order of their creation.
+    private(set) var all: [any GossipPool] = []
+    /// The same pools, by kind.
+    private(set) var simulated: [SerfPool] = [], large: [LargeGossipPool] = []
     /// The federation of each datacenter, named after one of its datacenters. Empty if all datacenters are federated,
     /// as in a single-process simulation.
     var federations: [String: String] = [:]
@@ -14,36 +17,42 @@ struct GossipPools {
 
     init(random: SeededRandom) {
         self.random = random
-        wan = GossipPool(timings: .wan, random: random.fork("wan"))
     }
 
-    /// The datacenters that have a pool, by name.
-    private(set) var datacenters: [String] = []
-
-    var nextDeadline: Instant? {
-        var next = wan.nextDeadline
-        for pool in lan.values {
-            guard let deadline = pool.nextDeadline else { continue }
-            next = min(next ?? deadline, deadline)
-        }
-        return next
+    /// Returns one of an agent's pools; nil before any of its members has started.
+    func pool(of agent: Agent, wan isWAN: Bool = false) -> (any GossipPool)? {
+        isWAN ? wan : lan[agent.identity.datacenter]
     }
 
-    var nextLogTime: Instant? {
-        var next = wan.nextLogTime
-        for pool in lan.values {
-            guard let time = pool.nextLogTime else { continue }
-            next = min(next ?? time, time)
+    /// Creates one of an agent's pools. A large one takes its settings from this agent.
+    ///
+    /// - Parameter size: the number of members with which it starts.
+    mutating func addPool(of agent: Agent, wan isWAN: Bool, size: Int) -> any GossipPool {
+        let datacenter = agent.identity.datacenter
+        let random = random.fork(isWAN ? "wan" : "lan \(datacenter)")
+        let pool: any GossipPool
+        if size > LargeGossipPool.threshold {
+            let new = LargeGossipPool(timings: GossipTimings(agent.configuration, wan: isWAN), random: random)
+            large.append(new)
+            pool = new
+        } else {
+            let new = SerfPool(random: random)
+            simulated.append(new)
+            pool = new
         }
-        return next
+
+        all.append(pool)
+        if isWAN {
+            wan = pool
+        } else {
+            lan[datacenter] = pool
+        }
+        return pool
     }
 
-    /// Returns the log lines of all pools up to a time, oldest first.
-    mutating func takeLogLines(upTo limit: Instant) -> [(line: GossipLog.Line, wan: Bool)] {
-        var lines = wan.takeLogLines(upTo: limit).map { (line: $0, wan: true) }
-        for datacenter in datacenters {
-            lines += lan[datacenter]?.takeLogLines(upTo: limit).map { (line: $0, wan: false) } ?? []
-        }
+    /// Returns the log lines of all pools that have no event, up to a time and oldest first.
+    func takeLogLines(upTo limit: Instant) -> [(line: GossipLogLine, wan: Bool)] {
+        let lines = all.flatMap { pool in pool.takeLogLines(upTo: limit).map { (line: $0, wan: pool === wan) } }
         return lines.sorted { $0.line.time < $1.line.time }
     }
 
@@ -61,92 +70,44 @@ struct GossipPools {
             federations = federations.mapValues { $0 == old ? new : $0 }
         }
     }
-
-    /// Runs the closure on the pool of an agent's datacenter. A new pool takes its settings from this agent.
-    mutating func inLAN<Result>(of agent: Agent, _ body: (inout GossipPool) -> Result) -> Result {
-        let datacenter = agent.identity.datacenter
-        if !datacenters.contains(datacenter) {
-            datacenters = (datacenters + [datacenter]).sorted { $0.precedesInBytes($1) }
-        }
-
-        return body(
-            &lan[
-                datacenter,
-                default: GossipPool(
-                    timings: GossipTimings(lan: agent.configuration),
-                    random: random.fork("lan \(datacenter)")
-                )
-            ]
-        )
-    }
-
-    /// Records a starting agent's reconnect timeout (`advertise_reconnect_timeout`) and its settings for the WAN pool
-    /// (`gossip_wan`, `reconnect_timeout_wan`).
-    mutating func recordSettings(of agent: Agent) {
-        if agent.configuration.isObserved {
-            inPools(of: agent) { $0.enableLog() }
-        }
-
-        let leave = agent.configuration.leave
-        let advertised = leave.advertisedReconnectTimeout
-        inLAN(of: agent) { $0.reconnectTimeouts[agent.number] = advertised > .zero ? advertised : nil }
-        guard agent.identity.isInWANPool else { return }
-
-        wan.timings.adopt(agent.configuration.gossipWAN, wan: true)
-        if leave.reconnectTimeoutWAN > .zero {
-            wan.timings.reconnectTimeout = leave.reconnectTimeoutWAN
-        }
-    }
-
-    mutating func takeLANEvents(of datacenter: String) -> [GossipPool.MemberEvent] {
-        lan[datacenter]?.takeMemberEvents() ?? []
-    }
-
-    mutating func inWAN<Result>(_ body: (inout GossipPool) -> Result) -> Result {
-        body(&wan)
-    }
-
-    /// Runs the closure on every pool that the agent is in.
-    mutating func inPools(of agent: Agent, _ body: (inout GossipPool) -> Void) {
-        inLAN(of: agent, body)
-        if agent.identity.isInWANPool {
-            body(&wan)
-        }
-    }
-
-    mutating func inAll(_ body: (inout GossipPool) -> Void) {
-        for datacenter in datacenters {
-            guard var pool = lan.removeValue(forKey: datacenter) else { continue }
-            body(&pool)
-            lan[datacenter] = pool
-        }
-        body(&wan)
-    }
 }
 
 extension GossipTimings {
-    /// Creates the timings of a datacenter's pool from an agent's configuration.
-    init(lan configuration: AgentConfiguration) {
-        self = .lan
-        adopt(configuration.gossipLAN, wan: false)
-        let reconnect = configuration.leave.reconnectTimeoutLAN
-        if reconnect > .zero {
-            reconnectTimeout = reconnect
-        }
-    }
-
-    mutating func adopt(_ gossip: AgentConfiguration.Gossip, wan: Bool) {
-        let (timings, settings) = wan ? (Self.wan, .wan) : (Self.lan, AgentConfiguration.Gossip())
+    /// Creates the timings for one of an agent's pools.
+    init(_ configuration: AgentConfiguration, wan: Bool) {
+        let gossip = wan ? configuration.gossipWAN : configuration.gossipLAN
+        self = wan ? .wan : .lan
         probeInterval = gossip.probeInterval
         probeTimeout = gossip.probeTimeout
         gossipInterval = gossip.gossipInterval
         gossipNodes = gossip.gossipNodes
         retransmitMultiplier = gossip.retransmitMultiplier
         suspicionMultiplier = gossip.suspicionMultiplier
-        gossipSpread = timings.gossipSpread(
-            every: gossip.gossipInterval,
-            to: gossip.gossipNodes,
-            insteadOf: settings.gossipInterval
-        )
+
+        let reconnect = wan ? configuration.leave.reconnectTimeoutWAN : configuration.leave.reconnectTimeoutLAN
+        if reconnect > .zero {
+            reconnectTimeout = reconnect
+        }
+    }
+}
+
+extension AgentIdentity {
+    /// For each of the agent's pools, true if it is the WAN pool.
+    var poolsAreWAN: [Bool] { isInWANPool ? [false, true] : [false] }
+}
+
+extension ConnectionFailure {
+    /// Returns Go's error for a connection from a host to an address with a port.
+    func text(from host: String, to target: String, at time: Instant) -> String {
+        switch self {
+        case .refused:
+            return "dial tcp \(target): connect: connection refused"
+        case .dialTimedOut:
+            return "dial tcp \(target): i/o timeout"
+        case .readTimedOut:
+            // Any port of Linux's `ip_local_port_range` will do.
+            let port = 32_768 + Int(time.nanoseconds.magnitude % 28_232)
+            return "read tcp \(host.withPort(port))->\(target): i/o timeout"
+        }
     }
 }

@@ -6,10 +6,8 @@ final class Joins {
     /// Receives the reason why a contact failed, or nil.
     private typealias ContactCompletion = (Joins, _ failure: String?) -> Void
 
-    /// The connection timeout for a machine that does not respond.
-    private static let joinTimeout = Duration.seconds(10)
-    /// The interval at which a waiting join checks whether it can continue.
-    private static let joinPollInterval = Duration.milliseconds(100)
+    /// The measured time from the moment when a new process is ready until it joins.
+    static let startDelay = GossipDelay(5, 30, 150)
     private static let wanDisabledMessage = "WAN Federation is disabled"
 
     unowned var delegate: (any MembershipDelegate)!
@@ -42,9 +40,15 @@ final class Joins {
 
     /// Starts all joins of an agent whose process has just started.
     func begin(for agent: Agent) {
-        let pools = agent.identity.isInWANPool ? [false, true] : [false]
-        for wan in pools {
-            joinPeers(agent, wan: wan)
+        let pools = agent.identity.poolsAreWAN
+        for wan in pools where membership.memberCount(seenBy: agent, wan: wan) <= 1 {
+            if membership.isRestoring {
+                joinPeersLater(agent, wan: wan)
+            } else if hasPeers(agent, wan: wan) {
+                machines.runAfter(Self.startDelay.draw(&machines.random), at: agent) {
+                    $0.joins.joinPeers(agent, wan: wan)
+                }
+            }
         }
 
         for wan in pools {
@@ -62,15 +66,14 @@ final class Joins {
         let running = agents.filter { links[$0.machine] == .running && !$0.isLeaving }
         let servers = running.filter(\.identity.isServer)
         for agent in running {
-            for wan in agent.identity.isInWANPool ? [false, true] : [false] {
+            for wan in agent.identity.poolsAreWAN {
                 let status = wan ? membership.wanStatus : membership.status
                 guard let server = servers.first(where: { isPeer($0, of: agent, wan: wan) }),
                     status(server, agent) == .none, status(agent, server) == .none
                 else { continue }
-                _ = membership.beginJoin(of: agent, to: server, wan: wan)
+                membership.join(agent, to: server, wan: wan)
             }
         }
-        membership.deliverEvents()
     }
 
     private func isPeer(_ other: Agent, of agent: Agent, wan: Bool) -> Bool {
@@ -81,52 +84,55 @@ final class Joins {
                 : other.identity.datacenter == datacenter)
     }
 
+    private func hasPeers(_ agent: Agent, wan: Bool) -> Bool {
+        (wan ? delegate.serverAgents : agents).contains { isPeer($0, of: agent, wan: wan) }
+    }
+
     /// Joins an agent that has just started to its peers in one pool, as with `retry_join`.
     private func joinPeers(_ agent: Agent, wan: Bool) {
-        let serverAgents = delegate.serverAgents
-        let isPeer = { self.isPeer($0, of: agent, wan: wan) }
-        func isReachable(_ peer: Agent) -> Bool {
-            isPeer(peer) && links[peer.machine] == .running && !peer.isLeaving
+        func accepts(_ peer: Agent, while condition: MachineCondition) -> Bool {
+            isPeer(peer, of: agent, wan: wan) && links[peer.machine] == condition && !peer.isLeaving
                 && links.carriesGossip(between: agent.machine, and: peer.machine)
                 && !membership.isRejected(peer, wan: wan)
         }
 
-        if let contact = serverAgents.first(where: isReachable) ?? (wan ? nil : agents.first(where: isReachable)) {
-            // An agent in its own process has already spent real time starting up.
-            let restartDelay = isMultiProcess ? GossipDelay.rejoin : .restart
-            let delay = agent.incarnation > 1 ? restartDelay : .join
-            let due = membership.beginJoin(of: agent, to: contact, wan: wan, after: delay)
-            guard due > now else { return }
+        var contacts = delegate.serverAgents.filter { accepts($0, while: .running) }
+        if contacts.isEmpty, !wan, let client = agents.first(where: { accepts($0, while: .running) }) {
+            contacts = [client]
+        }
+        contacts += delegate.serverAgents.filter { accepts($0, while: .frozen) }
 
-            machines.runAfter(due - now + .milliseconds(1), at: agent) { cluster in
-                guard cluster.membership.takeFailedJoin(of: agent, wan: wan) else { return }
-                cluster.joins.joinPeers(agent, wan: wan)
-                cluster.membership.deliverEvents()
+        // In a large pool, all members learn of a join at once.
+        guard !membership.isInLargePool(agent, wan: wan) else { return join(agent, to: contacts.prefix(1), wan: wan) }
+
+        // Serf also joins a random member from its snapshot, so servers that restart together find the client agents.
+        if agent.hasMembersToRejoin,
+            let known = machines.random.pick(from: agents.filter { accepts($0, while: .running) })
+        {
+            contacts.insert(known, at: 0)
+        }
+        join(agent, to: contacts[...], wan: wan)
+    }
+
+    /// Joins an agent to one contact after the other, as memberlist does with a list of addresses.
+    private func join(_ agent: Agent, to contacts: ArraySlice<Agent>, wan: Bool, hasJoined: Bool = false) {
+        if let contact = contacts.first {
+            membership.join(agent, to: contact, wan: wan) { cluster, failure in
+                cluster.joins.join(agent, to: contacts.dropFirst(), wan: wan, hasJoined: hasJoined || failure == nil)
             }
-            return
+        } else if !hasJoined {
+            joinPeersLater(agent, wan: wan)
         }
+    }
 
-        guard (wan ? serverAgents : agents).contains(where: isPeer) else { return }
-
-        let retry = { (cluster: Cluster) in
-            guard cluster.membership.memberCount(seenBy: agent, wan: wan) <= 1 else { return }
-            cluster.joins.joinPeers(agent, wan: wan)
-            cluster.membership.deliverEvents()
-        }
+    /// Joins an agent to its peers after the interval of `retry_join`, if it is still alone then.
+    private func joinPeersLater(_ agent: Agent, wan: Bool) {
+        guard hasPeers(agent, wan: wan) else { return }
 
         let settings = agent.configuration.join
-        let interval = max(wan ? settings.wanInterval : settings.lanInterval, .seconds(1))
-        let frozen = serverAgents.filter { isPeer($0) && links[$0.machine] == .frozen }
-        guard !frozen.isEmpty else {
-            machines.runAfter(interval, at: agent, retry)
-            return
-        }
-
-        awaitResponse(from: frozen, at: agent, until: now + Self.joinTimeout) { cluster, hasResponded in
-            if hasResponded {
-                retry(cluster)
-            } else {
-                cluster.machines.runAfter(interval, at: agent, retry)
+        machines.runAfter(max(wan ? settings.wanInterval : settings.lanInterval, .seconds(1)), at: agent) { cluster in
+            if cluster.membership.memberCount(seenBy: agent, wan: wan) <= 1 {
+                cluster.joins.joinPeers(agent, wan: wan)
             }
         }
     }
@@ -199,55 +205,35 @@ final class Joins {
             return effects.append(.connectToProcess(number, agent: agent.number, address: target, wan ? .wan : .lan))
         }
 
-        guard let contact, !isRefused(from: agent.machine, to: contact.machine) else {
-            return completion(self, failure("dial tcp \(target): connect: connection refused"))
+        let fail = { (joins: Joins, reason: ConnectionFailure) in
+            completion(joins, failure(reason.text(from: agent.identity.address, to: target, at: joins.now)))
         }
+        guard let contact, !isRefused(from: agent.machine, to: contact.machine) else { return fail(self, .refused) }
 
         if contact === agent {
             return completion(self, nil)
         }
 
-        let retry = { (joins: Joins) in joins.contact(agent, at: address, wan: wan, then: completion) }
-        guard links[contact.machine] == .running,
-            links.carriesGossip(between: agent.machine, and: contact.machine)
-        else {
-            return awaitResponse(
-                from: [contact],
-                at: agent,
-                until: now + Self.joinTimeout
-            ) { cluster, hasResponded in
-                if hasResponded {
-                    retry(cluster.joins)
-                } else {
-                    completion(cluster.joins, failure("dial tcp \(target): i/o timeout"))
-                }
-            }
-        }
-
         let datacenter = contact.identity.datacenter
         guard wan || datacenter == agent.identity.datacenter else {
+            guard links[contact.machine] == .running, links.carriesGossip(between: agent.machine, and: contact.machine)
+            else {
+                machines.runAfter(GossipTimings.lan.tcpTimeout, at: agent) { fail($0.joins, .dialTimedOut) }
+                return
+            }
+
             let reason = "Member '\(contact.identity.nodeName)' part of wrong datacenter '\(datacenter)'"
             return completion(self, failure(reason))
         }
 
-        if !membership.areFederated(datacenter, agent.identity.datacenter) {
-            membership.federate(agent.identity.datacenter, with: datacenter)
-        }
-
-        let due = membership.beginJoin(of: agent, to: contact, wan: wan)
-        membership.deliverEvents()
-
-        if due == now {
-            return completion(self, nil)
-        }
-
-        // The request completes once both agents know each other.
-        machines.resumeRequest(after: due - now + .milliseconds(1), at: agent) { cluster in
-            if cluster.membership.takeFailedJoin(of: agent, wan: wan) {
-                retry(cluster.joins)
-            } else {
-                completion(cluster.joins, nil)
+        membership.join(agent, to: contact, wan: wan) { cluster, reason in
+            if let reason {
+                return fail(cluster.joins, reason)
             }
+            if !cluster.membership.areFederated(datacenter, agent.identity.datacenter) {
+                cluster.membership.federate(agent.identity.datacenter, with: datacenter)
+            }
+            completion(cluster.joins, nil)
         }
     }
 
@@ -255,26 +241,6 @@ final class Joins {
     private func isRefused(from source: MachineID, to target: MachineID) -> Bool {
         links.rejects(.gossipTCP, from: source, to: target)
             || links[target] == .dead && links.carriesGossip(between: source, and: target)
-    }
-
-    /// Waits until one of the frozen or unreachable contacts of a join responds. Calls `completion` with false if none
-    /// responds by the deadline.
-    private func awaitResponse(
-        from contacts: [Agent],
-        at agent: Agent,
-        until deadline: Instant,
-        then completion: @escaping (Cluster, Bool) -> Void
-    ) {
-        machines.runAfter(min(Self.joinPollInterval, deadline - now), at: agent) { [links] cluster in
-            let hasResponded = contacts.contains { contact in
-                links[contact.machine] == .running && links.carriesGossip(between: agent.machine, and: contact.machine)
-            }
-            if hasResponded || cluster.now >= deadline {
-                return completion(cluster, hasResponded)
-            }
-
-            cluster.joins.awaitResponse(from: contacts, at: agent, until: deadline, then: completion)
-        }
     }
 
     /// Returns the agent that listens for gossip on this address, or a dead agent that used to.

@@ -65,14 +65,6 @@ struct KnownMembersStore {
         }
     }
 
-    /// Persists that an agent leaves all its pools.
-    func recordLeave(of agent: Agent) {
-        recordLeave(of: agent, wan: false)
-        if agent.identity.isInWANPool {
-            recordLeave(of: agent, wan: true)
-        }
-    }
-
     /// Persists that an agent leaves a pool, so that its next process does not rejoin it.
     func recordLeave(of agent: Agent, wan: Bool) {
         append("leave", of: agent, wan: wan)

@@ -1,20 +1,23 @@
 // SPDX-License-Identifier: MIT
 
-extension GossipPool {
-    /// Records that a member's process has started or restarted. The new process does not know any other members yet.
-    ///
-    /// - Parameters:
-    ///   - hasNewAddress: true if its address differs from that of the previous process.
-    ///   - resolvesConflicts: false if it keeps gossiping when another live member has its name, as a server does.
-    ///   - isAggregated: true if its views are never read. Ignored after the member's first start.
-    mutating func started(
-        _ member: Int,
-        atNewAddress hasNewAddress: Bool = false,
-        resolvesConflicts: Bool = true,
-        aggregated isAggregated: Bool = false,
-        at now: Instant
-    ) {
+extension LargeGossipPool {
+    func started(_ member: Int, as process: GossipProcess, at now: Instant) {
+        if process.isObserved {
+            enableLog()
+        }
+
         ensureCapacity(for: member)
+        reconnectTimeouts[member] = process.reconnectTimeout
+        participants[member].startCount += 1
+        participants[member].lastEventTime = process.lastEventTime
+        eventClock = max(eventClock, process.lastEventTime + 1)
+        defer {
+            if process.hasNewTags {
+                changedTags(of: member)
+            }
+        }
+
+        let isAggregated = process.isAggregated
         if participants[member].group == nil {
             participants[member].isAggregated = isAggregated
             participants[member].group = member
@@ -23,10 +26,10 @@ extension GossipPool {
 
         resetViews(of: member)
         startGauges(of: member, at: now)
-        let isNewAddress = hasNewAddress || participants[member].isRejected
+        let isNewAddress = process.hasNewAddress || participants[member].isRejected
         participants[member].isRejected = false
 
-        if isNewAddress, startRejected(member, resolvesConflicts: resolvesConflicts, at: now) {
+        if isNewAddress, startRejected(member, resolvesConflicts: process.resolvesConflicts, at: now) {
             return
         }
 
@@ -46,7 +49,7 @@ extension GossipPool {
 
     /// Starts simulating an aggregated client individually, because its views are being read. From now on, it and the
     /// remaining aggregated clients have explicit views of each other.
-    mutating func track(_ member: Int, at now: Instant) {
+    func track(_ member: Int, at now: Instant) {
         guard isKnown(member),
             participants[member].isAggregated,
             let group = participants[member].group
@@ -97,47 +100,31 @@ extension GossipPool {
         return View(status: status(of: subject, seenBy: observer), since: now)
     }
 
-    /// Schedules a member's join through a contact. Returns the time at which the two will know each other.
-    @discardableResult
-    mutating func joined(
-        _ member: Int,
-        to contact: Int,
-        after delay: GossipDelay = .join,
-        at now: Instant
-    ) -> Instant {
-        guard isGossiping(member),
-            isGossiping(contact),
-            member != contact,
-            !knowsAll(member, of: contact)
-        else {
-            return now
-        }
+    func join(_ member: Int, to contact: Int, ignoringOldEvents: Bool, request: Int, at now: Instant) {
+        guard isGossiping(member) else { return outputs.append(.completed(request: request, .refused)) }
 
-        if let entry = participants[member].pendingJoin {
-            queue.cancel(entry)
-        }
-
-        participants[member].hasFailedJoin = false
-        let due = now + delay.draw(&random)
-        participants[member].pendingJoin = queue.schedule(at: due, .join(member, contact: contact))
-        return due
+        let join = Join(
+            member: member,
+            startCount: participants[member].startCount,
+            contact: contact,
+            ignoresOldEvents: ignoringOldEvents,
+            request: request
+        )
+        queue.schedule(at: now + GossipDelay.join.draw(&random), .join(join))
     }
 
-    /// Returns true if the member's last join failed, and clears that flag. The member should then retry.
-    mutating func takeFailedJoin(of member: Int) -> Bool {
-        guard isKnown(member), participants[member].hasFailedJoin else { return false }
-        participants[member].hasFailedJoin = false
-        return true
+    func setIgnored(_ members: Set<Int>, by observer: Int, at now: Instant) {
+        ignoredMembers[observer] = members.isEmpty ? nil : members
     }
 
-    mutating func stopped(_ member: Int, at now: Instant) {
+    func stopped(_ member: Int, at now: Instant) {
         guard isKnown(member) else { return }
         resetViews(of: member)
         participants[member].condition = .dead
         reconcile(after: member, at: now)
     }
 
-    mutating func froze(_ member: Int, at now: Instant) {
+    func froze(_ member: Int, at now: Instant) {
         guard isKnown(member), participants[member].condition == .running else { return }
         participants[member].condition = .frozen
         for subject in participants[member].views.keys.sorted() {
@@ -146,7 +133,7 @@ extension GossipPool {
         reconcile(after: member, at: now)
     }
 
-    mutating func resumed(_ member: Int, at now: Instant) {
+    func resumed(_ member: Int, at now: Instant) {
         guard isKnown(member), participants[member].condition == .frozen else { return }
 
         participants[member].condition = .running
@@ -160,22 +147,20 @@ extension GossipPool {
         reconcile(after: member, at: now)
     }
 
-    /// Records a change to the links.
-    mutating func linksChanged(_ links: GossipLinks, at now: Instant) {
+    func linksChanged(_ links: GossipLinks, at now: Instant) {
         guard links != self.links else { return }
-        let mayHeal = !self.links.brokenPairs.isEmpty
         self.links = links
-        reconcile(afterHealing: mayHeal, at: now)
+        reconcile(at: now)
     }
 
-    private mutating func ensureCapacity(for member: Int) {
+    private func ensureCapacity(for member: Int) {
         precondition(member >= 0, "members are numbered from zero up, not \(member)")
         while participants.count <= member {
             participants.append(Participant())
         }
     }
 
-    mutating func resetViews(of member: Int) {
+    func resetViews(of member: Int) {
         for subject in participants[member].views.keys.sorted() {
             cancelTransition(of: member, about: subject)
             if let reaping = participants[member].views[subject]?.reaping {
@@ -191,25 +176,18 @@ extension GossipPool {
         participants[member].pruned = []
         participants[member].leaveIntents = [:]
         participants[member].views = [:]
-        participants[member].plannedProbes = []
+        participants[member].missedEvents = []
         if let entry = participants[member].pendingJoin {
             queue.cancel(entry)
         }
 
         participants[member].pendingJoin = nil
-        participants[member].hasFailedJoin = false
         participants[member].hasJoinedGroup = false
     }
 
-    private func knowsAll(_ member: Int, of contact: Int) -> Bool {
-        participants[member].hasJoinedGroup && canCommunicate(member, contact)
-            && status(of: contact, seenBy: member) == .alive
-            && status(of: member, seenBy: contact) == .alive
-    }
-
-    /// Starts a graceful leave: the member announces that it is leaving, and later that it has left. Its process keeps
-    /// running until `stopped` is called.
-    mutating func leaves(_ member: Int, at now: Instant) {
+    func leave(_ member: Int, request: Int, at now: Instant) {
+        let duration = GossipDelay.left.draw(&random) + GossipTimings.leavePropagateDelay
+        queue.schedule(at: now + duration, .completion(request: request, nil))
         guard isGossiping(member), !participants[member].isLeaving else { return }
 
         participants[member].isLeaving = true
@@ -224,29 +202,31 @@ extension GossipPool {
         finishLeaving(of: member, seenBy: member, at: now)
     }
 
-    mutating func finishLeaving(of member: Int, seenBy observer: Int, at now: Instant) {
+    func finishLeaving(of member: Int, seenBy observer: Int, at now: Instant) {
         let due = now + (observer == member ? GossipDelay.left : .leftAfterLeaving).draw(&random)
         schedule(.left, of: member, seenBy: observer, at: due, because: .gossip, now: now)
     }
 
     /// Records that a member has left. It no longer responds to probes, but this does not count as a failure.
-    mutating func hasLeft(_ member: Int, at now: Instant) {
+    func hasLeft(_ member: Int, at now: Instant) {
         participants[member].hasLeft = true
         participants[member].isLeaving = false
         reconcile(after: member, at: now)
     }
 
-    /// Makes `member` announce that `subject` has left. If `prune` is true, the subject is also removed from the member
-    /// list. Without that, a live subject refutes the announcement.
-    mutating func forcedToLeave(_ subject: Int, by member: Int, prune: Bool, at now: Instant) {
-        if prune, delaysPruning(of: subject, by: member) {
-            return schedulePruning(subject, by: member, isOrigin: true, at: now + GossipTimings.pruneDelay)
+    func forceLeave(_ subject: Int, by member: Int, prune: Bool, request: Int, at now: Instant) {
+        let isDelayed = prune && delaysPruning(of: subject, by: member)
+        let start = isDelayed ? now + GossipTimings.pruneDelay : now
+        queue.schedule(at: start + GossipDelay.left.draw(&random), .completion(request: request, nil))
+        if isDelayed {
+            return schedulePruning(subject, by: member, isOrigin: true, at: start)
         }
 
+        // A live subject refutes the announcement.
         guard isKnown(subject),
             isGossiping(member),
             subject != member,
-            !canCommunicate(subject, member) || awaitsRefutation(subject)
+            !canCommunicate(subject, member)
         else {
             return
         }
@@ -277,7 +257,7 @@ extension GossipPool {
     }
 
     /// Makes a dead member count as left instead of failed, once its observer notices.
-    private mutating func markLeaving(_ subject: Int, seenBy observer: Int, at now: Instant) {
+    private func markLeaving(_ subject: Int, seenBy observer: Int, at now: Instant) {
         guard let view = participants[observer].views[subject],
             view.transition != nil,
             view.status == .alive
@@ -295,7 +275,7 @@ extension GossipPool {
 
 /// Pruning erases a member from serf's list, but not from memberlist's (serf's `handlePrune`). So a live member only
 /// returns to that list after memberlist has seen it fail or leave.
-extension GossipPool {
+extension LargeGossipPool {
     /// Returns true if an observer waits for `pruneDelay` before it erases a member.
     func delaysPruning(of subject: Int, by observer: Int) -> Bool {
         subject != observer && isProbed(subject, by: observer) && !isPruned(subject, by: observer)
@@ -307,7 +287,7 @@ extension GossipPool {
 
     /// Makes an observer keep the order to leave, which a third member repeats after the subject has been erased. A
     /// subject that hears the order refutes it, even if it is frozen now (serf's `handleNodeLeaveIntent`).
-    private mutating func rememberLeaveIntent(of subject: Int, by observer: Int, at now: Instant) {
+    private func rememberLeaveIntent(of subject: Int, by observer: Int, at now: Instant) {
         guard participants[subject].condition == .dead,
             group(of: observer).members.contains(where: { $0 != observer && canCommunicate($0, observer) })
         else {
@@ -316,14 +296,14 @@ extension GossipPool {
         participants[observer].leaveIntents[subject] = now + GossipTimings.intentTimeout
     }
 
-    private mutating func schedulePruning(_ subject: Int, by observer: Int, isOrigin: Bool, at due: Instant) {
+    private func schedulePruning(_ subject: Int, by observer: Int, isOrigin: Bool, at due: Instant) {
         guard participants[observer].pendingPrunes[subject] == nil else { return }
 
         let event = queue.schedule(at: due, .prune(observer: observer, subject: subject, isOrigin: isOrigin))
         participants[observer].pendingPrunes[subject] = event
     }
 
-    mutating func finishPruning(_ subject: Int, by observer: Int, isOrigin: Bool, at now: Instant) {
+    func finishPruning(_ subject: Int, by observer: Int, isOrigin: Bool, at now: Instant) {
         participants[observer].pendingPrunes[subject] = nil
         guard isGossiping(observer) else { return }
 
@@ -351,13 +331,37 @@ extension GossipPool {
 
 // MARK: Joining
 
-extension GossipPool {
-    mutating func completeJoin(_ member: Int, _ contact: Int, at now: Instant) {
-        guard isGossiping(member), isGossiping(contact), !links.isBroken(member, contact) else {
-            participants[member].hasFailedJoin = true
-            return reconcile(after: member, at: now)
+extension LargeGossipPool {
+    func complete(_ join: Join, at now: Instant) {
+        guard participants[join.member].startCount == join.startCount else { return }
+
+        if let failure = failure(from: join.member, to: join.contact) {
+            let wait = failure == .refused ? .zero : timings.tcpTimeout
+            queue.schedule(at: now + wait, .completion(request: join.request, failure))
+            return
         }
 
+        connect(join.member, to: join.contact, at: now)
+        if !join.ignoresOldEvents {
+            replayEvents(at: join.member)
+        }
+        outputs.append(.completed(request: join.request, nil))
+    }
+
+    /// Returns the reason why one member can't exchange its state with another; nil if it can.
+    func failure(from member: Int, to peer: Int) -> ConnectionFailure? {
+        if links.path(from: member, to: peer).rejects {
+            .refused
+        } else if !links.connects(member, peer) {
+            .dialTimedOut
+        } else if isGossiping(member), isGossiping(peer) {
+            nil
+        } else {
+            isKnown(peer) && participants[peer].condition == .frozen ? .readTimedOut : .refused
+        }
+    }
+
+    private func connect(_ member: Int, to contact: Int, at now: Instant) {
         if participants[member].group != participants[contact].group {
             if addToConnectedGroup(member, by: contact, at: now) {
                 return
@@ -382,33 +386,32 @@ extension GossipPool {
 
     /// A fast path that adds a standalone member to a fully connected group. There is nothing to reconcile, so a large
     /// pool forms quickly. Returns false if the fast path does not apply.
-    private mutating func addToConnectedGroup(_ member: Int, by contact: Int, at now: Instant) -> Bool {
+    private func addToConnectedGroup(_ member: Int, by contact: Int, at now: Instant) -> Bool {
         let group = group(of: contact)
         guard self.group(of: member).members.count == 1,
             participants[member].views.isEmpty,
             group.isConnected,
             participants[contact].hasJoinedGroup,
-            links.brokenPairs.isEmpty,
-            probing == nil
+            !links.hasCuts
         else {
             return false
         }
 
         participants[member].component = participants[contact].component
         introduce(self.group(of: member), group, at: now)
-        join(member, contact)
+        moveGroup(of: member, to: contact)
         return true
     }
 
-    private mutating func mergeGroups(of member: Int, and contact: Int, at now: Instant) {
+    private func mergeGroups(of member: Int, and contact: Int, at now: Instant) {
         let joining = group(of: member)
         let joined = group(of: contact)
-        join(member, contact)
+        moveGroup(of: member, to: contact)
         computeComponents()
         introduce(joining, joined, at: now)
     }
 
-    private mutating func join(_ member: Int, _ contact: Int) {
+    private func moveGroup(of member: Int, to contact: Int) {
         guard let old = participants[member].group,
             let new = participants[contact].group,
             let joining = groups.removeValue(forKey: old)
@@ -423,20 +426,27 @@ extension GossipPool {
         groups[new]?.merge(joining)
     }
 
-    private mutating func introduce(_ joining: MemberGroup, _ joined: MemberGroup, at now: Instant) {
+    private func introduce(_ joining: MemberGroup, _ joined: MemberGroup, at now: Instant) {
         for (some, others) in [(joining, joined), (joined, joining)] {
             // Aggregated clients are only introduced to tracked members.
             let observers = others.tracked.isEmpty ? some.tracked : some.members
             for observer in observers where participants[observer].hasJoinedGroup {
-                for subject in simulatedObservers(of: observer, in: others) {
+                for subject in shuffled(simulatedObservers(of: observer, in: others)) {
                     introduce(subject, to: observer, at: now)
                 }
             }
         }
     }
 
+    /// Returns members in the order in which a newcomer learns of them, which is that of its contact's probes.
+    private func shuffled(_ members: [Int]) -> [Int] {
+        var members = members
+        random.shuffle(&members)
+        return members
+    }
+
     /// Makes a restarted member rejoin its group. It only learns of members that are alive.
-    mutating func rejoin(_ member: Int, at now: Instant) {
+    func rejoin(_ member: Int, at now: Instant) {
         guard isGossiping(member), !participants[member].hasJoinedGroup else { return }
 
         if let entry = participants[member].pendingJoin {
@@ -448,7 +458,7 @@ extension GossipPool {
         computeComponents(after: member)
         logRefutation(by: member, at: now)
 
-        for other in simulatedObservers(of: member, in: group(of: member)) where other != member {
+        for other in shuffled(simulatedObservers(of: member, in: group(of: member))) where other != member {
             introduce(other, to: member, at: now)
             scheduleAlive(member, by: other, at: now)
         }
@@ -457,14 +467,14 @@ extension GossipPool {
     }
 
     /// Makes an observer see a member as alive again after it had considered the member dead.
-    private mutating func scheduleAlive(_ member: Int, by observer: Int, at now: Instant) {
+    private func scheduleAlive(_ member: Int, by observer: Int, at now: Instant) {
         guard canCommunicate(observer, member), participants[observer].views[member] != nil else { return }
         let due = now + random.duration(upTo: .milliseconds(50))
         schedule(.alive, of: member, seenBy: observer, at: due, because: .contact, now: now)
     }
 
     /// Notifies an observer of a new member. Gossip only mentions members that are alive.
-    private mutating func introduce(_ subject: Int, to observer: Int, at now: Instant) {
+    private func introduce(_ subject: Int, to observer: Int, at now: Instant) {
         if canCommunicate(observer, subject) {
             notify(.alive, of: subject, to: observer)
         } else {
@@ -477,9 +487,9 @@ extension GossipPool {
 
 /// A member that returns with a different address is rejected while the others still consider the old address alive,
 /// and for some time after its failure (memberlist's `aliveNode`).
-extension GossipPool {
+extension LargeGossipPool {
     /// Starts a process that the other members reject, although it can still see them. Returns false if they accept it.
-    private mutating func startRejected(_ member: Int, resolvesConflicts: Bool, at now: Instant) -> Bool {
+    private func startRejected(_ member: Int, resolvesConflicts: Bool, at now: Instant) -> Bool {
         let others = simulatedObservers(of: member, in: group(of: member)).filter { $0 != member }
         let contacts = others.filter { isGossiping($0) && participants[$0].hasJoinedGroup }
         guard let contact = random.pick(from: contacts) else { return false }
@@ -521,52 +531,25 @@ extension GossipPool {
         return true
     }
 
-    /// Returns true while the others reject a member, because they know its name with another address.
     func rejects(_ member: Int) -> Bool {
         isKnown(member) && participants[member].isRejected
-    }
-
-    /// Returns true if an observer would accept a new address for a member's name.
-    func acceptsNewAddress(of member: Int, seenBy observer: Int, at now: Instant) -> Bool {
-        switch status(of: member, seenBy: observer) {
-        case .none, .left, .failed:
-            participants[observer].hasJoinedGroup && !reservesAddress(of: member, seenBy: observer, at: now)
-        case .alive, .leaving:
-            false
-        }
     }
 
     /// Returns true if memberlist has recently seen a member fail. A `force-leave` only changes serf's list, so it
     /// doesn't free the name.
     private func reservesAddress(of member: Int, seenBy observer: Int, at now: Instant) -> Bool {
         guard let view = participants[observer].views[member], let departure = view.departure else { return false }
-        return (view.status == .failed || !departure.isGraceful) && now - departure.time < timings.reclaimTime
-    }
-
-    /// Announces a member that the others have ignored so far.
-    mutating func accept(_ member: Int, at now: Instant) {
-        guard isKnown(member) else { return }
-
-        computeComponents()
-        for observer in group(of: member).members where observer != member && canCommunicate(observer, member) {
-            if status(of: member, seenBy: observer) == .alive {
-                notify(.alive, of: member, to: observer)
-            } else {
-                set(.alive, of: member, seenBy: observer, at: now)
-            }
-        }
-
-        reconcile(at: now)
+        return (view.status == .failed || !departure.isGraceful) && now - departure.time < GossipTimings.reclaimTime
     }
 
     /// Schedules the member's next push/pull exchange. These happen at regular intervals, with a random initial offset.
-    private mutating func scheduleAddressAnnouncement(of member: Int, at now: Instant) {
-        let interval = GossipTimings.pushPullInterval(members: group(of: member).members.count)
+    private func scheduleAddressAnnouncement(of member: Int, at now: Instant) {
+        let interval = timings.pushPullInterval(members: group(of: member).members.count)
         let due = now + interval + random.duration(upTo: interval)
         participants[member].pendingJoin = queue.schedule(at: due, .announceAddress(member))
     }
 
-    mutating func announceAddress(_ member: Int, at now: Instant) {
+    func announceAddress(_ member: Int, at now: Instant) {
         guard participants[member].condition == .running else {
             return scheduleAddressAnnouncement(of: member, at: now)
         }

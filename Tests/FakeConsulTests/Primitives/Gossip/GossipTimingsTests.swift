@@ -8,7 +8,7 @@ import Testing
 
 struct GossipTimingsTests {
     @Test func exchangeInterval_growsWithEachDoubling() {
-        let intervals = [1, 32, 33, 64, 65, 10_000].map(GossipTimings.pushPullInterval)
+        let intervals = [1, 32, 33, 64, 65, 10_000].map { GossipTimings.lan.pushPullInterval(members: $0) }
         expectEqual(intervals, [30, 30, 60, 60, 90, 300].map { Duration.seconds($0) })
     }
 

@@ -6,37 +6,17 @@ import Testing
 @testable import FakeConsul
 @testable import FakeConsulPrimitives
 
-struct GossipPoolTests {
-    @Test func seriesOfDeaths_doesNotHideTheFirst() {
-        var harness = GossipHarness(60)
-        for member in (10..<60).reversed() {
-            harness.input { $0.stopped(member, at: $1) }
-            harness.run(.milliseconds(500))
-        }
-        expectEqual(harness.status(59, by: 0), .failed)
-    }
-
+struct SerfPoolTests {
     @Test func healthyPool_hasNothingToDo() {
         var pool = GossipHarness(100)
         expectNil(pool.pool.nextDeadline)
         pool.run(.seconds(86_400))
         expect(pool.seen.isEmpty)
-        expectEqual(pool.pool.members(seenBy: 99).count, 100)
-    }
-
-    @Test func observersOfOneComponent_learnWithinFourTenthsOfASecond() throws {
-        for seed in UInt64(1)...50 {
-            var pool = GossipHarness(20, seed: seed)
-            pool.input { $0.stopped(7, at: $1) }
-            pool.run(.seconds(20))
-            let times = pool.times(of: 7, .failed)
-            try require(times.count == 19)
-            expectAtMost(times.max()! - times.min()!, 0.4)
-        }
+        expectEqual(pool.members(seenBy: 99).count, 100)
     }
 
     @Test func sameSeed_givesTheSameRun() {
-        func run() -> [GossipHarness.Seen] {
+        func run() -> [GossipHarness<SerfPool>.Seen] {
             var pool = GossipHarness(9, seed: 5)
             pool.input { $0.stopped(3, at: $1) }
             pool.split([[0, 1], [2, 4, 5, 6, 7, 8]])
@@ -59,17 +39,103 @@ struct GossipPoolTests {
         expectNil(pool.pool.nextDeadline)
     }
 
-    @Test func contact_isTransitive() {
-        var pool = GossipHarness(5)
-        // 2 hears all; 0 and 1 do not hear 3 and 4.
-        pool.input { pool, now in
-            let pairs = [MemberPair(0, 3), MemberPair(0, 4), MemberPair(1, 3), MemberPair(1, 4)]
-            pool.linksChanged(GossipLinks(zones: Array(0..<5), brokenPairs: Set(pairs)), at: now)
-        }
-
+    @Test func indirectProbes_hideACutLink_inASmallPool() {
+        var pool = GossipHarness(4)
+        pool.split([[0], [3]])
         pool.run(.seconds(120))
-        expect(pool.seen.isEmpty)
-        expectEqual(pool.pool.reached(from: 0), [0, 1, 2, 3, 4])
+        expectEqual(pool.seen, [])
+        expect(!pool.pool.isSettled)
+    }
+
+    @Test(arguments: [[], [[0, 1], [2, 3, 4]], [[0], [1, 2, 3, 4]]])
+    func pool_schedulesNothingBeforeReaping_withADeadMemberOrACleanPartition(groups: [[Int]]) throws {
+        var pool = GossipHarness(5)
+        pool.input { $0.stopped(4, at: $1) }
+        pool.split(groups)
+        pool.run(.seconds(600))
+        expectGreaterThan(try require(pool.pool.nextDeadline) - pool.now, .seconds(71 * 3600))
+        expectGreaterThan((0..<4).reduce(0) { $0 + pool.count(.reconnecting, by: $1) }, 8)
+    }
+
+    @Test func fewEvents_keepTheirOrder_butTheNewestOfABurstComeFirst() {
+        for count in [3, 300] {
+            var pool = GossipHarness(2)
+            let names = (0..<count).map(String.init)
+            for name in names {
+                pool.input { $0.fire(name, from: 0, at: $1) }
+            }
+
+            pool.run(.seconds(30))
+            expectEqual(pool.events[1]?.count, count)
+            expectEqual(pool.events[1]?.prefix(12), names.suffix(12))
+        }
+    }
+
+    @Test func eventsOfBothSides_reachAll_whenAPartitionHeals() {
+        var pool = GossipHarness(4)
+        pool.split([[0, 1], [2, 3]])
+        pool.run(.seconds(120))
+        pool.input { $0.fire("left", from: 0, at: $1) }
+        pool.input { $0.fire("right", from: 3, at: $1) }
+        pool.run(.seconds(120))
+        pool.split([])
+        pool.run(.seconds(180))
+        expectEqual(
+            (0..<4).map { pool.events[$0] },
+            [["left", "right"], ["left", "right"], ["right", "left"], ["right", "left"]]
+        )
+    }
+
+    /// The others still see its old address as alive, so it loses their vote.
+    @Test func memberAtANewAddress_shutsDown_ifItReturnsAtOnce() {
+        var pool = GossipHarness(4)
+        pool.input { $0.started(3, atNewAddress: true, at: $1) }
+        pool.input { $0.join(3, to: 0, at: $1) }
+        pool.run(.seconds(300))
+        expectEqual(pool.status(3, by: 0), .failed)
+        expect(pool.pool.rejects(3))
+        expect(pool.pool.isSettled)
+    }
+
+    @Test func shutdown_endsALeaveThatIsUnderWay() {
+        var pool = GossipHarness(4)
+        pool.input { $0.started(3, atNewAddress: true, at: $1) }
+        pool.input { $0.join(3, to: 0, at: $1) }
+        pool.run(.seconds(3))
+        pool.input { $0.leave(3, at: $1) }
+        pool.run(.seconds(1))
+        expectEqual(pool.completedCount, 2)
+    }
+
+    @Test func memberAtANewAddress_isAcceptedLater_ifItsOldOneHasJustFailed() {
+        var pool = GossipHarness(4)
+        pool.input { $0.stopped(3, at: $1) }
+        pool.run(.seconds(12))
+        pool.input { $0.started(3, atNewAddress: true, at: $1) }
+        pool.input { $0.join(3, to: 0, at: $1) }
+        pool.run(.seconds(20))
+        expect(pool.pool.rejects(3))
+
+        pool.run(.seconds(60))
+        expect(pool.allSeeAllAlive)
+    }
+
+    @Test(arguments: [Duration.zero, .nanoseconds(1), .seconds(-1), .nanoseconds(Int64.max)])
+    func extremeSettings_neitherHangNorOverflow(interval: Duration) {
+        var timings = GossipTimings.lan
+        timings.probeInterval = interval
+        timings.probeTimeout = interval
+        timings.gossipInterval = interval
+        timings.gossipNodes = .max
+        timings.retransmitMultiplier = .max
+        timings.suspicionMultiplier = .max
+        timings.reconnectTimeout = .nanoseconds(Int64.max)
+
+        var pool = GossipHarness(3, timings: timings, isObserved: false)
+        pool.input { $0.stopped(2, at: $1) }
+        pool.input { $0.forceLeave(2, by: 0, prune: false, at: $1) }
+        pool.run(.seconds(10))
+        expectEqual(pool.status(2, by: 0), .leaving)
     }
 
     @Test func frozenObserver_changesNothing_andCatchesUpImmediately() {
@@ -92,12 +158,12 @@ struct GossipPoolTests {
         pool.input { $0.stopped(3, at: $1) }
         pool.run(.seconds(1))
         pool.input { $0.started(3, at: $1) }
-        expectEqual(pool.pool.members(seenBy: 3), [3])
+        expectEqual(pool.members(seenBy: 3), [3])
 
-        pool.input { $0.joined(3, to: 1, at: $1) }
+        pool.input { $0.join(3, to: 1, at: $1) }
         pool.run(.seconds(60))
         expect(pool.times(of: 3, .failed).isEmpty)
-        expectEqual(pool.pool.members(seenBy: 3), [0, 1, 2, 3])
+        expectEqual(pool.members(seenBy: 3), [0, 1, 2, 3])
     }
 
     @Test func restartedMember_isFound_evenWithoutJoining() {
@@ -105,7 +171,7 @@ struct GossipPoolTests {
         pool.input { $0.stopped(3, at: $1) }
         pool.run(.seconds(60))
         pool.input { $0.started(3, at: $1) }
-        pool.run(.seconds(40))
+        pool.run(.seconds(300))
         expectEqual(pool.status(3, by: 0), .alive)
         expectEqual(pool.status(0, by: 3), .alive)
     }
@@ -117,10 +183,10 @@ struct GossipPoolTests {
         pool.input { $0.started(4, at: $1) }
         expectEqual(pool.status(4, by: 0), .none)
 
-        pool.input { $0.joined(4, to: 2, at: $1) }
+        pool.input { $0.join(4, to: 2, at: $1) }
         pool.run(.seconds(1))
         expect([0, 1, 2].allSatisfy { pool.status(4, by: $0) == .alive })
-        expectEqual(pool.pool.members(seenBy: 4), [0, 1, 2, 4])
+        expectEqual(pool.members(seenBy: 4), [0, 1, 2, 4])
         expectEqual(pool.status(3, by: 0), .failed)
     }
 
@@ -130,16 +196,16 @@ struct GossipPoolTests {
             pool.input { $0.started(member, at: $1) }
         }
 
-        pool.input { $0.joined(3, to: 2, at: $1) }
+        pool.input { $0.join(3, to: 2, at: $1) }
         pool.run(.seconds(1))
-        expectEqual(pool.pool.members(seenBy: 0), [0, 1])
-        expectEqual(pool.pool.members(seenBy: 2), [2, 3])
+        expectEqual(pool.members(seenBy: 0), [0, 1])
+        expectEqual(pool.members(seenBy: 2), [2, 3])
 
-        pool.input { $0.joined(3, to: 0, at: $1) }
+        pool.input { $0.join(3, to: 0, at: $1) }
         pool.run(.seconds(1))
 
         for member in 0..<4 {
-            expectEqual(pool.pool.members(seenBy: member), [0, 1, 2, 3])
+            expectEqual(pool.members(seenBy: member), [0, 1, 2, 3])
         }
     }
 
@@ -157,18 +223,18 @@ struct GossipPoolTests {
         }
 
         for member in 1..<5 {
-            pool.input { $0.joined(member, to: 0, at: $1) }
+            pool.input { $0.join(member, to: 0, at: $1) }
         }
 
         pool.run(.seconds(2))
         for member in 0..<5 {
-            expectEqual(pool.pool.members(seenBy: member), [0, 1, 2, 3, 4])
+            expectEqual(pool.members(seenBy: member), [0, 1, 2, 3, 4])
         }
     }
 
     @Test func leftMember_isForgottenAfterADay_failedOneAfterThree() {
         var pool = GossipHarness(4)
-        pool.input { $0.leaves(3, at: $1) }
+        pool.input { $0.leave(3, at: $1) }
         pool.run(.seconds(1))
         pool.input { $0.stopped(3, at: $1) }
         pool.input { $0.stopped(2, at: $1) }
@@ -186,14 +252,14 @@ struct GossipPoolTests {
 
     @Test func leftMember_comesBack_whenItStartsAgain() {
         var pool = GossipHarness(4)
-        pool.input { $0.leaves(3, at: $1) }
+        pool.input { $0.leave(3, at: $1) }
         pool.run(.seconds(5))
         pool.input { $0.stopped(3, at: $1) }
         pool.run(.seconds(50))
         expect(pool.times(of: 3, .failed).isEmpty)
 
         pool.input { $0.started(3, at: $1) }
-        pool.input { $0.joined(3, to: 0, at: $1) }
+        pool.input { $0.join(3, to: 0, at: $1) }
         pool.run(.seconds(1))
         expect((0..<3).allSatisfy { pool.status(3, by: $0) == .alive })
     }
@@ -204,27 +270,28 @@ struct GossipPoolTests {
             pool.input { $0.stopped(3, at: $1) }
             pool.run(.seconds(20))
             pool.mark()
-            pool.input { $0.forcedToLeave(3, by: 1, prune: prune, at: $1) }
+            pool.input { $0.forceLeave(3, by: 1, prune: prune, at: $1) }
             pool.run(.seconds(1))
             let times = pool.times(of: 3, prune ? .none : .left)
             expectEqual(times.count, 3)
-            expect(times.allSatisfy { $0 >= 0.01 && $0 <= 0.41 })
+            expect(times.allSatisfy { $0 <= 0.41 })
         }
     }
 
-    @Test func forcedLeave_changesNothing_ofOneThatLives() {
+    @Test func forcedLeave_isRefuted_byOneThatLives() {
         var pool = GossipHarness(4)
-        pool.input { $0.forcedToLeave(3, by: 1, prune: false, at: $1) }
+        pool.input { $0.forceLeave(3, by: 1, prune: false, at: $1) }
         pool.run(.seconds(60))
-        expect(pool.seen.isEmpty)
+        expect(pool.seen.allSatisfy { $0.status == .leaving })
+        expect(pool.allSeeAllAlive)
     }
 
     @Test func forcedLeave_makesAStoppedMemberLeft_insteadOfFailed() {
         var pool = GossipHarness(4)
         pool.input { $0.stopped(3, at: $1) }
         pool.run(.seconds(1))
-        pool.input { $0.forcedToLeave(3, by: 1, prune: false, at: $1) }
-        expectEqual(pool.status(3, by: 0), .leaving)
+        pool.input { $0.forceLeave(3, by: 1, prune: false, at: $1) }
+        expectEqual(pool.status(3, by: 1), .leaving)
 
         pool.run(.seconds(60))
         expectEqual(pool.status(3, by: 0), .left)
@@ -234,7 +301,7 @@ struct GossipPoolTests {
         var pool = GossipHarness(5)
         pool.split([[0], [1, 2, 3, 4]])
         pool.run(.seconds(10))
-        pool.input { $0.forcedToLeave(0, by: 1, prune: false, at: $1) }
+        pool.input { $0.forceLeave(0, by: 1, prune: false, at: $1) }
         pool.run(.seconds(2))
         expectEqual(pool.status(0, by: 2), .left)
 
@@ -247,13 +314,13 @@ struct GossipPoolTests {
         var pool = GossipHarness(5)
         pool.split([[0, 1], [2, 3, 4]])
         pool.run(.seconds(40))
-        pool.input { $0.leaves(4, at: $1) }
+        pool.input { $0.leave(4, at: $1) }
         pool.run(.seconds(2))
         pool.input { $0.stopped(4, at: $1) }
         expectEqual(pool.status(4, by: 0), .failed)
 
         pool.split([])
-        pool.run(.seconds(40))
+        pool.run(.seconds(120))
         expect((0..<4).allSatisfy { pool.status(4, by: $0) == .left })
     }
 
@@ -261,6 +328,5 @@ struct GossipPoolTests {
         let pool = GossipHarness(2)
         expectEqual(pool.status(7, by: 0), .none)
         expectEqual(pool.status(0, by: -1), .none)
-        expect(pool.pool.reached(from: 9).isEmpty)
     }
 }

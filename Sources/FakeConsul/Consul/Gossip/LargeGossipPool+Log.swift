@@ -1,24 +1,12 @@
 // SPDX-License-Identifier: MIT
 
-/// The lines that memberlist and serf log about probes and connections.
+/// The lines that memberlist and serf log in a `LargeGossipPool`.
 ///
 /// Logging must not change a run. So the log has its own random numbers and its own queue, which schedules no events in
 /// the cluster: its lines are collected whenever the time advances.
 struct GossipLog: Sendable {
-    enum Message: Equatable, Sendable {
-        case suspected, reachedOnlyOverTCP, fallbackPingTimedOut
-        case markedFailed(confirmations: Int)
-        case refutedSuspicion, refutedVerdict
-        case pushPullRefused, pushPullDialTimedOut, pushPullReadTimedOut
-        case reconnecting
-    }
-
-    struct Line: Sendable {
-        let message: Message
-        let author: Int
-        let peer: Int
-        let time: Instant
-    }
+    typealias Line = GossipLogLine
+    typealias Message = GossipLogLine.Message
 
     /// A member's periodic work.
     enum Routine: CaseIterable, Sendable {
@@ -62,9 +50,9 @@ struct GossipLog: Sendable {
     }
 }
 
-extension GossipPool {
+extension LargeGossipPool {
     /// Starts the routines that may have something to log.
-    mutating func startLogRoutines(at now: Instant) {
+    func startLogRoutines(at now: Instant) {
         guard var log = log.take() else { return }
 
         for member in groups.values.flatMap(\.tracked).sorted() {
@@ -84,28 +72,26 @@ extension GossipPool {
         log.queue.schedule(at: now + delay, .routine(routine, member: member))
     }
 
-    /// Returns the lines up to a time. The pool must not have changed since the first of them.
-    mutating func takeLogLines(upTo limit: Instant) -> [GossipLog.Line] {
+    func takeLogLines(upTo limit: Instant) -> [GossipLogLine] {
         guard var log = log.take() else { return [] }
 
-        var lines: [GossipLog.Line] = []
+        var lines: [GossipLogLine] = []
         while let (time, entry) = log.queue.popNext(upTo: limit) {
             switch entry {
             case .line(let line):
                 lines.append(line)
-                if line.message == .refutedSuspicion || line.message == .refutedVerdict, probing == nil {
+                if line.message == .refutedSuspicion {
                     let score = participants[line.author].gauges.healthScore + 1
                     participants[line.author].gauges.setHealthScore(score, at: time)
                     start(.probe, of: line.author, at: time, in: &log)
                 }
             case .healthScore(let score, let member):
                 // The member may have restarted during the probe.
-                guard participants[member].gauges.probeEnd >= time else { continue }
+                guard participants[member].probeEnd >= time else { continue }
                 participants[member].gauges.setHealthScore(score, at: time)
                 start(.probe, of: member, at: time, in: &log)
             case .suspicion(let line, let begin):
-                let isPlanned = line.message == .suspected && hasPlannedProbes(line.author, at: time)
-                if suspicionStart(of: line.peer, by: line.author) == begin, !isPlanned {
+                if suspicionStart(of: line.peer, by: line.author) == begin {
                     lines.append(line)
                 }
             case .routine(let routine, let member) where mayLog(routine, at: member, now: time):
@@ -125,7 +111,7 @@ extension GossipPool {
     }
 
     /// Logs that a member which has resumed or restarted finds itself suspected.
-    mutating func logRefutation(by member: Int, at now: Instant) {
+    func logRefutation(by member: Int, at now: Instant) {
         guard log != nil, !participants[member].isAggregated else { return }
 
         let hasResumed = resumedMembers.contains(member)
@@ -147,10 +133,9 @@ extension GossipPool {
 
     func interval(of routine: GossipLog.Routine, at member: Int) -> Duration {
         switch routine {
-        case .probe: timings.probeStep
-        case .pushPull:
-            GossipTimings.pushPullInterval(members: group(of: member).members.count) * timings.pushPullFactor
-        case .reconnect: timings.reconnectInterval
+        case .probe: max(timings.probeInterval, .milliseconds(100))
+        case .pushPull: timings.pushPullInterval(members: group(of: member).members.count)
+        case .reconnect: GossipTimings.reconnectInterval
         }
     }
 
@@ -163,74 +148,46 @@ extension GossipPool {
         }
 
         switch routine {
-        case .probe:
-            return probing != nil || links.blocksOnlyUDP || hasPlannedProbes(member, at: now)
-                || participants[member].gauges.healthScore > 0 && memberCounts(by: member, at: now).probed > 0
-        case .pushPull: return probing != nil || !links.brokenPairs.isEmpty
-        case .reconnect: return probing != nil || views.contains { $0.status == .failed }
+        case .probe: return participants[member].gauges.healthScore > 0 && memberCounts(by: member, at: now).probed > 0
+        case .pushPull: return links.hasCuts
+        case .reconnect: return views.contains { $0.status == .failed }
         }
     }
 
-    /// Returns the members that a member probes. In a large pool, a random one represents them.
-    private func peers(of member: Int, using random: inout SeededRandom) -> [Int] {
-        let members = group(of: member).members
-        let candidates = isSmallGroup(of: member) ? members : random.pick(from: members).map { [$0] } ?? []
-        return candidates.filter { $0 != member && isProbed($0, by: member) }
+    /// Draws a member. Returns nil unless `member` probes it.
+    private func drawPeer(of member: Int, using random: inout SeededRandom) -> Int? {
+        random.pick(from: group(of: member).members).flatMap { $0 != member && isProbed($0, by: member) ? $0 : nil }
     }
 
-    func unsuspectedPeers(of member: Int, at now: Instant, using random: inout SeededRandom) -> [Int] {
-        peers(of: member, using: &random).filter { peer in
-            guard let start = suspicionStart(of: peer, by: member) else { return true }
-            return start >= now
+    func drawUnsuspectedPeer(of member: Int, at now: Instant, using random: inout SeededRandom) -> Int? {
+        guard let peer = drawPeer(of: member, using: &random) else { return nil }
+        return suspicionStart(of: peer, by: member).map { $0 < now } == true ? nil : peer
+    }
+
+    private func logProbe(by member: Int, at now: Instant, to log: inout GossipLog) {
+        guard let peer = drawPeer(of: member, using: &log.random) else { return }
+
+        scoreProbe(of: peer, by: member, at: now, in: &log)
+        guard let begin = suspicionStart(of: peer, by: member), begin <= now else { return }
+
+        if failure(from: member, to: peer) == .readTimedOut {
+            log.add(.fallbackPingTimedOut, about: peer, by: member, at: now)
         }
-    }
-
-    private func hasPlannedProbes(_ member: Int, at time: Instant) -> Bool {
-        participants[member].plannedProbes.last.map { $0.end >= time } ?? false
-    }
-
-    private mutating func logProbe(by member: Int, at now: Instant, to log: inout GossipLog) {
-        let peers = peers(of: member, using: &log.random)
-        let next =
-            hasPlannedProbes(member, at: now)
-            ? participants[member].plannedProbes.first { $0.end >= now && $0.end < now + timings.probeStep }
-            : log.random.pick(from: peers).map { PlannedProbe(subject: $0, end: now) }
-        guard let next else { return }
-
-        score(next, by: member, at: now, in: &log)
-        let peer = next.subject
-        if let begin = suspicionStart(of: peer, by: member), begin <= next.end {
-            if participants[peer].condition == .frozen, !links.isBroken(member, peer) {
-                log.add(.fallbackPingTimedOut, about: peer, by: member, at: next.end)
-            }
-            log.add(.suspected, about: peer, by: member, at: next.end)
-        } else if probing == nil, canCommunicate(member, peer), !links.isBroken(member, peer),
-            !links.passesUDP(member, peer)
-        {
-            let hasRelay = group(of: member).tracked.contains {
-                $0 != member && $0 != peer && isGossiping($0) && links.passesUDP(member, $0)
-                    && links.passesUDP($0, peer)
-            }
-            if !hasRelay {
-                log.add(.reachedOnlyOverTCP, about: peer, by: member, at: next.end)
-            }
-        }
+        log.add(.suspected, about: peer, by: member, at: now)
     }
 
     private func logPushPull(by member: Int, at now: Instant, to log: inout GossipLog) {
-        let unsuspected = unsuspectedPeers(of: member, at: now, using: &log.random)
-        guard let peer = log.random.pick(from: unsuspected) else { return }
-
-        let timeout = now + timings.tcpTimeout
-        if links.path(from: member, to: peer).rejects {
-            log.add(.pushPullRefused, about: peer, by: member, at: now)
-        } else if !links.completesExchange(member, peer, within: timings.tcpTimeout, using: &log.random) {
-            log.add(.pushPullDialTimedOut, about: peer, by: member, at: timeout)
-        } else if participants[peer].condition == .dead {
-            log.add(.pushPullRefused, about: peer, by: member, at: now)
-        } else if participants[peer].condition == .frozen {
-            log.add(.pushPullReadTimedOut, about: peer, by: member, at: timeout)
+        guard let peer = drawUnsuspectedPeer(of: member, at: now, using: &log.random),
+            let failure = failure(from: member, to: peer)
+        else {
+            return
         }
+        log.add(
+            .pushPullFailed(failure),
+            about: peer,
+            by: member,
+            at: failure == .refused ? now : now + timings.tcpTimeout
+        )
     }
 
     /// Together, the members try each failed member about once per interval (serf's `reconnect`).

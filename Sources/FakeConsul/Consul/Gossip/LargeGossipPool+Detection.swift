@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-extension GossipPool {
+extension LargeGossipPool {
     /// Returns true if two members can exchange messages, directly or through other members.
     func canCommunicate(_ a: Int, _ b: Int) -> Bool {
         isGossiping(a) && isGossiping(b) && participants[a].component == participants[b].component
@@ -8,7 +8,7 @@ extension GossipPool {
 
     /// Computes the connected components of the member graph. Two members are linked if gossip passes between them and
     /// at least one knows the other. Reachability is transitive, because members probe indirectly and relay gossip.
-    mutating func computeComponents() {
+    func computeComponents() {
         fullScanCount += 1
         for id in groups.keys {
             guard let members = groups[id]?.members else { continue }
@@ -29,7 +29,7 @@ extension GossipPool {
 
     /// Updates the components after a member has come back. An aggregated client takes a peer's component until the
     /// next round.
-    mutating func computeComponents(after member: Int) {
+    func computeComponents(after member: Int) {
         guard participants[member].isAggregated else { return computeComponents() }
         let peer = group(of: member).members.first { other in
             other != member && isGossiping(other) && participants[other].hasJoinedGroup && areLinked(member, other)
@@ -38,7 +38,7 @@ extension GossipPool {
     }
 
     /// Assigns components to the members of one group. Returns true if there is only one component.
-    private mutating func connect(_ members: [Int]) -> Bool {
+    private func connect(_ members: [Int]) -> Bool {
         // Restarted members that have not rejoined yet have no links to each other.
         var remaining = [true, false].map { knows in
             members.filter { participants[$0].hasJoinedGroup == knows }[...]
@@ -71,7 +71,7 @@ extension GossipPool {
     }
 
     private func areLinked(_ a: Int, _ b: Int) -> Bool {
-        !links.isBroken(a, b) && (knows(b, a) || knows(a, b))
+        links.connects(a, b) && (knows(b, a) || knows(a, b))
     }
 
     private func knowsAll(_ member: Int) -> Bool {
@@ -86,17 +86,11 @@ extension GossipPool {
 
     /// Updates the views after connectivity has changed: schedules failure detection for unreachable members, and the
     /// return of members that are reachable again.
-    mutating func reconcile(afterHealing: Bool = false, at now: Instant) {
+    func reconcile(at now: Instant) {
         computeComponents()
         spreadTags()
 
-        let components = components()
-        updateProbing(of: components, at: now)
-
-        for members in components {
-            if afterHealing {
-                resolveSuspicions(among: members, at: now)
-            }
+        for members in components() {
             for member in members where resumedMembers.contains(member) {
                 catchUp(member, with: members, at: now)
             }
@@ -112,7 +106,7 @@ extension GossipPool {
 
     /// Reconciles after a change to one member. Changes to aggregated clients are batched until the next round, so that
     /// thousands of them cost no more than one.
-    mutating func reconcile(after member: Int, at now: Instant) {
+    func reconcile(after member: Int, at now: Instant) {
         guard participants[member].isAggregated else { return reconcile(at: now) }
         if !needsRound {
             queue.schedule(at: now + Self.roundInterval, .round)
@@ -139,7 +133,7 @@ extension GossipPool {
         return groups
     }
 
-    private mutating func catchUp(_ member: Int, with members: [Int], at now: Instant) {
+    private func catchUp(_ member: Int, with members: [Int], at now: Instant) {
         guard participants[member].hasJoinedGroup,
             let other = members.first(where: { $0 != member && participants[$0].hasJoinedGroup })
         else {
@@ -157,7 +151,7 @@ extension GossipPool {
 
     private typealias LostMember = (observer: Int, subject: Int, view: View)
 
-    private mutating func scheduleReconnects(among members: [Int], at now: Instant) {
+    private func scheduleReconnects(among members: [Int], at now: Instant) {
         var lost: [LostMember] = []
         for observer in members where participants[observer].hasJoinedGroup && !participants[observer].views.isEmpty {
             for subject in participants[observer].views.keys.sorted() where subject != observer {
@@ -174,9 +168,7 @@ extension GossipPool {
                     cancelTransition(of: observer, about: subject)
                 }
 
-                guard view.status != .alive, !participants[subject].isLeaving, !awaitsRefutation(subject) else {
-                    continue
-                }
+                guard view.status != .alive, !participants[subject].isLeaving else { continue }
                 guard participants[observer].views[subject]?.transition == nil else { continue }
                 lost.append((observer, subject, view))
             }
@@ -198,7 +190,7 @@ extension GossipPool {
     }
 
     /// Logs that members learn of their own failure when they reconnect, unless memberlist has already forgotten it.
-    private mutating func logRefutations(of lost: [LostMember], at time: Instant) {
+    private func logRefutations(of lost: [LostMember], at time: Instant) {
         guard log != nil, resumedMembers.isEmpty else { return }
 
         let recent = lost.filter { $0.view.status != .none && time - $0.view.since < timings.gossipToTheDead }
@@ -209,28 +201,17 @@ extension GossipPool {
 
     /// Returns the delay until partitioned members reconnect. Members that failed recently still receive gossip. The
     /// others are only contacted by periodic reconnect attempts.
-    ///
-    /// A single isolated member often misses that gossip, and then also has to wait for the next reconnect attempt. The
-    /// probability is fitted to measurements: at least 6 of 23 such members needed 13 to 32 seconds.
-    private mutating func reconnectDelay(_ lost: [LostMember], at now: Instant) -> Duration {
+    private func reconnectDelay(_ lost: [LostMember], at now: Instant) -> Duration {
         let receiveGossip = lost.contains {
             $0.view.status != .none && now - $0.view.since < timings.gossipToTheDead
         }
         if receiveGossip {
-            let wasAlone = [lost[0].observer, lost[0].subject].contains { member in
-                !resumedMembers.contains(member) && lost.allSatisfy { $0.observer == member || $0.subject == member }
-            }
-            guard wasAlone else { return GossipDelay.groupReconnect.draw(&random) }
-
-            if random.chance(Ratio(1, in: 2)) {
-                return GossipDelay.reconnect.draw(&random)
-            }
+            return GossipDelay.groupReconnect.draw(&random)
         }
-
-        return random.duration(upTo: timings.reconnectInterval) + GossipDelay.afterReconnect.draw(&random)
+        return random.duration(upTo: GossipTimings.reconnectInterval) + GossipDelay.afterReconnect.draw(&random)
     }
 
-    private mutating func spreadDepartures(among members: [Int], at due: Instant, now: Instant) {
+    private func spreadDepartures(among members: [Int], at due: Instant, now: Instant) {
         let group = group(of: members[0])
         for subject in group.members where !canCommunicate(subject, members[0]) {
             let observers = simulatedObservers(of: subject, in: group).filter { canCommunicate($0, members[0]) }
@@ -251,10 +232,11 @@ extension GossipPool {
 
     /// Schedules the return of restarted members that have not joined any peer. Members that still know them reconnect
     /// to them.
-    private mutating func scheduleRejoins(among members: [Int], at now: Instant) {
+    private func scheduleRejoins(among members: [Int], at now: Instant) {
         guard members.count > 1 else { return }
         for member in members where !participants[member].hasJoinedGroup && participants[member].pendingJoin == nil {
-            let due = now + random.duration(upTo: timings.reconnectInterval) + GossipDelay.afterReconnect.draw(&random)
+            let due =
+                now + random.duration(upTo: GossipTimings.reconnectInterval) + GossipDelay.afterReconnect.draw(&random)
             participants[member].pendingJoin = queue.schedule(at: due, .rejoin(member))
         }
     }
@@ -262,12 +244,11 @@ extension GossipPool {
     // MARK: Detection
 
     /// Detects members that some observers see as alive but cannot reach. The observers can all reach each other.
-    mutating func detectMissing(by observers: [Int], at now: Instant) {
+    func detectMissing(by observers: [Int], at now: Instant) {
         guard let first = observers.first else { return }
 
         let tracked = observers.filter { !participants[$0].isAggregated }
         var counts: [Int: MemberCounts] = [:]
-        var planned: [Int: Detection]?
         for subject in group(of: first).members where !canCommunicate(first, subject) {
             let isAggregated = participants[subject].isAggregated
             let searching = (isAggregated ? tracked : observers).filter {
@@ -280,14 +261,8 @@ extension GossipPool {
             }
 
             let searchingCounts = searching.compactMap { counts[$0] }
-            if planned == nil {
-                planned = planSlowProbes(by: observers, known: searchingCounts[0].known, at: now)
-            }
-
             let aggregatedCount = isAggregated ? observers.count - tracked.count : 0
-            let period =
-                planned?[subject].map { (now + $0.failures[0])...(now + max($0.failures[0], $0.end)) }
-                ?? drawSuspicion(searchingCounts, and: aggregatedCount, at: now)
+            let period = drawSuspicion(searchingCounts, and: aggregatedCount, at: now)
             suspect(subject, by: searching, and: aggregatedCount, during: period, at: now)
         }
     }
@@ -315,7 +290,7 @@ extension GossipPool {
     /// - Parameters:
     ///   - counts: the member counts of each observer.
     ///   - aggregatedCount: the number of aggregated clients that also probe the subject.
-    private mutating func drawSuspicion(
+    private func drawSuspicion(
         _ counts: [MemberCounts],
         and aggregatedCount: Int,
         at now: Instant
@@ -336,7 +311,7 @@ extension GossipPool {
         return begin...(begin + max(.zero, timings.suspicion(probes: probes, known: counts[0].known)))
     }
 
-    private mutating func suspect(
+    private func suspect(
         _ subject: Int,
         by observers: [Int],
         and aggregatedCount: Int,
@@ -348,7 +323,7 @@ extension GossipPool {
         if log != nil {
             let count = min(
                 observers.count + aggregatedCount - 1,
-                timings.expectedConfirmations(known: group(of: subject).members.count)
+                timings.expectedConfirmations(members: group(of: subject).members.count)
             )
             log?.addSuspicion(of: subject, by: firstDetector, period, confirmations: count)
         }
@@ -382,5 +357,31 @@ extension GossipPool {
         }
 
         return memberCounts
+    }
+}
+
+extension GossipTimings {
+    /// The time until all members of a component know of a failure that one has detected. It was measured in small
+    /// pools, as 1.75 rounds of gossip to three members.
+    var gossipSpread: Duration {
+        gossipInterval * (1.75 * naturalLogarithm(4) / naturalLogarithm(Double(max(1, gossipNodes)) + 1))
+    }
+
+    /// The longest time until a dead member is first probed. A random order of probes would sometimes take much longer,
+    /// but measurements never showed that.
+    var longestFirstProbe: Duration { probeInterval * 3 }
+
+    /// Returns how long a suspicion lasts, if each member confirms it with its first probe.
+    ///
+    /// - Parameters:
+    ///   - probes: the time until each member that sees the suspect as alive first probes it, sorted; at least one.
+    ///   - known: the number of members that they know, including the suspect and themselves.
+    func suspicion(probes: [Duration], known: Int) -> Duration {
+        var suspicion = suspicionTimeout(members: known, confirmations: 0)
+        for count in stride(from: 1, through: min(expectedConfirmations(members: known), probes.count - 1), by: 1) {
+            let timeout = suspicionTimeout(members: known, confirmations: count)
+            suspicion = min(suspicion, max(timeout, probes[count] - probes[0]))
+        }
+        return suspicion
     }
 }

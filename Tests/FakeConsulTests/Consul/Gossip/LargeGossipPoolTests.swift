@@ -7,17 +7,17 @@ import Testing
 @testable import FakeConsulPrimitives
 
 /// Pools so large that only the views of some members are simulated.
-struct AggregatedClientsGossipTests {
+struct LargeGossipPoolTests {
     private static let followed = 3
 
     /// Starts members that all join the first one, as in a new cluster.
-    private func pool(_ count: Int) -> (harness: GossipHarness, news: Int) {
-        var harness = GossipHarness(0)
+    private func pool(_ count: Int) -> (harness: GossipHarness<LargeGossipPool>, news: Int) {
+        var harness = GossipHarness(pool: LargeGossipPool(timings: .lan, random: SeededRandom(seed: 1)), size: count)
         harness.input { pool, now in
             for member in 0..<count {
                 pool.started(member, aggregated: member >= Self.followed, at: now)
                 if member > 0 {
-                    pool.joined(member, to: 0, at: now)
+                    pool.join(member, to: 0, at: now)
                 }
             }
         }
@@ -28,16 +28,40 @@ struct AggregatedClientsGossipTests {
         return (harness, events)
     }
 
-    @Test func aggregatedClient_failsAndReturns_whenItLosesAlmostAllPackets() {
-        var harness = pool(300).harness
-        harness.impair(200) { $0.change($1, id: "f1") { $0.loss = Ratio(99, in: 100) } }
-        harness.run(.seconds(30))
-        expectEqual(harness.status(200, by: 0), .failed)
+    @Test func onlyCleanPartitions_areWithinTheModel() {
+        var harness = pool(200).harness
+        harness.split([Array(0..<50), Array(50..<199), [199]])
+        expect(!harness.pool.ignoresFault)
+        harness.impair(7) { $0.change($1, id: "f1") { $0.latency = .milliseconds(300) } }
+        expect(!harness.pool.ignoresFault)
+
+        harness.split([[0], Array(3..<200)])
+        expect(harness.pool.ignoresFault)
+        harness.impair(7) { $0.cut($1, only: .udp) }
+        expect(harness.pool.ignoresFault)
+        harness.impair(7) { $0.change($1, id: "f1") { $0.loss = Ratio(1, in: 10) } }
+        expect(harness.pool.ignoresFault)
+    }
+
+    @Test func event_reachesEachMemberOnce_evenAcrossAPartition() {
+        var harness = pool(200).harness
+        harness.split([Array(0..<150), Array(150..<200)])
+        harness.input { $0.fire("deploy", from: 0, at: $1) }
+        harness.run(.seconds(60))
+        expectEqual(harness.events.count, 150)
 
         harness.split([])
-        harness.run(.seconds(40))
-        expect(harness.pool.seesAll(0))
-        expectNil(harness.pool.nextDeadline)
+        harness.run(.seconds(180))
+        expectEqual(harness.events.values.count { $0 == ["deploy"] }, 200)
+    }
+
+    @Test func seriesOfDeaths_doesNotHideTheFirst() {
+        var harness = pool(60).harness
+        for member in (10..<60).reversed() {
+            harness.input { $0.stopped(member, at: $1) }
+            harness.run(.milliseconds(500))
+        }
+        expectEqual(harness.status(59, by: 0), .failed)
     }
 
     @Test func memberEvents_growLinearlyWithTheNumberOfMembers() {
@@ -47,7 +71,6 @@ struct AggregatedClientsGossipTests {
         expectLessThan(many.news, few.news * 21 / 10)
 
         for member in [0, 2, 3, 999] {
-            expectEqual(many.harness.pool.reached(from: member).count, 1_000)
             expectEqual(many.harness.pool.knownCount(by: member), 1_000)
             expect(many.harness.pool.seesAll(member))
         }
@@ -85,7 +108,7 @@ struct AggregatedClientsGossipTests {
         expectEqual(harness.status(41, by: 20), .alive)
 
         harness.input { $0.started(40, at: $1) }
-        harness.input { $0.joined(40, to: 0, at: $1) }
+        harness.input { $0.join(40, to: 0, at: $1) }
         harness.run(.seconds(60))
         expectEqual(harness.status(41, by: 20), .failed)
         expectEqual(harness.status(40, by: 20), .alive)
@@ -115,7 +138,7 @@ struct AggregatedClientsGossipTests {
         harness.input { $0.track(20, at: $1) }
         expectEqual([harness.status(20, by: 30), harness.status(30, by: 20)], [.failed, .failed])
 
-        harness.input { $0.leaves(21, at: $1) }
+        harness.input { $0.leave(21, at: $1) }
         harness.run(.milliseconds(250))
         harness.input { $0.track(21, at: $1) }
         harness.run(.seconds(60))
@@ -125,7 +148,7 @@ struct AggregatedClientsGossipTests {
     @Test func forceLeave_countsRightAfterACrash() {
         var (harness, _) = pool(50)
         harness.input { $0.stopped(20, at: $1) }
-        harness.input { $0.forcedToLeave(20, by: 0, prune: false, at: $1) }
+        harness.input { $0.forceLeave(20, by: 0, prune: false, at: $1) }
         harness.run(.seconds(60))
         expectEqual(harness.status(20, by: 1), .left)
     }
@@ -137,7 +160,7 @@ struct AggregatedClientsGossipTests {
         harness.input { pool, now in
             for member in [20, 21] {
                 pool.started(member, atNewAddress: true, at: now)
-                pool.joined(member, to: 0, at: now)
+                pool.join(member, to: 0, at: now)
             }
         }
 
@@ -171,7 +194,7 @@ struct AggregatedClientsGossipTests {
 
                 for member in victims where !isPause {
                     pool.started(member, at: now)
-                    pool.joined(member, to: 0, at: now)
+                    pool.join(member, to: 0, at: now)
                 }
             }
 
@@ -199,7 +222,7 @@ struct AggregatedClientsGossipTests {
                 pool.started(member, at: now)
                 let contact = (0..<40).first { $0 != member && pool.isGossiping($0) }
                 if let contact {
-                    pool.joined(member, to: contact, at: now)
+                    pool.join(member, to: contact, at: now)
                 }
             }
         }
@@ -238,8 +261,6 @@ struct AggregatedClientsGossipTests {
     @Test func halves_meetAgain() {
         var (harness, _) = pool(300)
         harness.split([Array(0..<150), Array(150..<300)])
-        expectEqual(harness.pool.reached(from: 200).count, 150)
-
         harness.run(.seconds(60))
         expectEqual(harness.status(200, by: 0), .failed)
         expectEqual(harness.status(0, by: 200), .failed)

@@ -1,49 +1,23 @@
 // SPDX-License-Identifier: MIT
 
-/// The gauges that a member's memberlist sets. Like the `GossipLog`, they have no effect on a run.
-struct GossipGauges: Sendable {
-    /// The number of members in each of memberlist's states. Unlike serf, memberlist soon forgets a member that has
-    /// failed or left, and a force-leave doesn't change its state.
-    struct States: Sendable {
-        let time: Instant
-        var alive = 0
-        var suspect = 0
-        var dead = 0
-        var left = 0
-    }
-
-    /// The states at the member's last push/pull exchange. A member that reaches no other keeps its old values.
-    var states: States?
-    var healthScore = 0
-    /// Nil until the first change, which creates the gauge.
-    var healthScoreChangedAt: Instant?
-    /// The end of the last probe that has changed the score.
-    var probeEnd = Instant(nanoseconds: .min)
-
-    mutating func setHealthScore(_ score: Int, at now: Instant) {
-        let score = GossipTimings.healthScore(max(0, score))
-        if score != healthScore {
-            healthScore = score
-            healthScoreChangedAt = now
-        }
-    }
-}
-
-extension GossipPool {
-    mutating func gauges(of member: Int, at now: Instant) -> GossipGauges {
+/// Like the `GossipLog`, the gauges have no effect on a run.
+extension LargeGossipPool {
+    func gauges(of member: Int, at now: Instant) -> GossipGauges {
         guard isKnown(member) else { return GossipGauges() }
 
         sampleStates(upTo: now)
         var gauges = participants[member].gauges
         gauges.states = gauges.states ?? firstStates(seenBy: member, at: now)
+        gauges.memberTime = UInt64(knownCount(by: member))
         return gauges
     }
 
     // MARK: Member states
 
     /// Resets the gauges of a member that has just started, or is no longer aggregated.
-    mutating func startGauges(of member: Int, at now: Instant) {
+    func startGauges(of member: Int, at now: Instant) {
         participants[member].gauges = GossipGauges()
+        participants[member].probeEnd = Instant(nanoseconds: .min)
         guard !participants[member].isAggregated, var log = log.take() else { return }
 
         if log.exchanging.insert(member).inserted {
@@ -54,7 +28,7 @@ extension GossipPool {
     }
 
     /// Plays the push/pull exchanges since the last call. They have no timers, so call it before the pool changes.
-    mutating func sampleStates(upTo now: Instant) {
+    func sampleStates(upTo now: Instant) {
         guard let next = log?.exchanges.next, next <= now, var log = log.take() else { return }
 
         while let (time, member) = log.exchanges.popNext(upTo: now) {
@@ -70,13 +44,13 @@ extension GossipPool {
         self.log = log
     }
 
-    private mutating func exchangeStates(by member: Int, at now: Instant, using random: inout SeededRandom) {
+    private func exchangeStates(by member: Int, at now: Instant, using random: inout SeededRandom) {
         if participants[member].gauges.states == nil {
             participants[member].gauges.states = firstStates(seenBy: member, at: now)
         }
 
-        guard let peer = random.pick(from: unsuspectedPeers(of: member, at: now, using: &random)),
-            participants[peer].condition != .dead, !links.isBroken(member, peer)
+        guard let peer = drawUnsuspectedPeer(of: member, at: now, using: &random),
+            participants[peer].condition != .dead, links.connects(member, peer)
         else {
             return
         }
@@ -85,7 +59,7 @@ extension GossipPool {
         recordStates(seenBy: peer, at: now)
     }
 
-    private mutating func recordStates(seenBy member: Int, at now: Instant) {
+    private func recordStates(seenBy member: Int, at now: Instant) {
         if isGossiping(member), participants[member].hasJoinedGroup, !participants[member].isAggregated {
             participants[member].gauges.states = states(seenBy: member, at: now)
         }
@@ -122,36 +96,20 @@ extension GossipPool {
 
     // MARK: Health score
 
-    /// Applies the outcome of a probe to a member's health score (memberlist's `probeNode`).
-    mutating func score(_ probe: PlannedProbe, by member: Int, at now: Instant, in log: inout GossipLog) {
-        if let score = probe.score ?? healthScores[member]?.score {
-            participants[member].gauges.probeEnd = probe.end
-            log.queue.schedule(at: probe.end, .healthScore(score, member: member))
-            return
-        }
-
-        guard participants[member].gauges.probeEnd <= now else { return }
+    /// Applies the outcome of a probe to a member's health score. It rises if a probe fails, and a helper doesn't
+    /// respond either (memberlist's `probeNode`).
+    func scoreProbe(of subject: Int, by member: Int, at now: Instant, in log: inout GossipLog) {
+        guard participants[member].probeEnd <= now else { return }
 
         let score = participants[member].gauges.healthScore
-        guard suspicionStart(of: probe.subject, by: member) != nil else {
+        guard suspicionStart(of: subject, by: member) != nil else {
             return participants[member].gauges.setHealthScore(score - 1, at: now)
         }
 
-        var relays = unsuspectedPeers(of: member, at: now, using: &log.random).filter { $0 != probe.subject }
-        log.random.shuffle(&relays)
-
-        // A relay sends its nack after its own timeout. With the default settings and a score of 0, that is too late
-        // in the WAN pool, and a race in the LAN pool.
-        let limit = timings.probeStep * (score + 1)
-        let margin = limit - timings.probeTimeout * 2
-        var missed = relays.isEmpty ? 1 : 0
-        for relay in relays.prefix(GossipTimings.indirectChecks) {
-            if !canCommunicate(member, relay) || margin < .zero || margin == .zero && log.random.below(2) == 0 {
-                missed += 1
-            }
-        }
-
-        participants[member].gauges.probeEnd = now + limit
-        log.queue.schedule(at: now + limit, .healthScore(score + missed, member: member))
+        let limit = interval(of: .probe, at: member) * (score + 1)
+        let helper = drawUnsuspectedPeer(of: member, at: now, using: &log.random)
+        let hasNack = helper.map { canCommunicate(member, $0) } == true && timings.probeTimeout * 2 < limit
+        participants[member].probeEnd = now + limit
+        log.queue.schedule(at: now + limit, .healthScore(score + (hasNack ? 0 : 1), member: member))
     }
 }

@@ -1,23 +1,13 @@
 // SPDX-License-Identifier: MIT
 
-/// A model of one gossip pool (serf over memberlist). It tracks which members see which others as alive, failed or
-/// left, and since when.
+/// A gossip pool with too many members to simulate their messages, as `SerfPool` does. It models only crashes, freezes
+/// and clean partitions.
 ///
-/// No packets are simulated. Instead, the pool is notified when a process starts, freezes or exits, and when links are
-/// cut. From these inputs it derives which members can still communicate, and when the others notice, using
-/// memberlist's rules for probes and suspicions. A healthy pool schedules no events. Members are identified by numbers
-/// that the caller assigns.
-struct GossipPool: Sendable {
-    struct MemberEvent: Equatable, Sendable {
-        let observer: Int
-        let subject: Int
-        let status: GossipStatus
-        /// True if the subject stayed alive in the observer's view, and only its tags have changed.
-        var isUpdate = false
-        /// True if serf reports a live subject as leaving, because it remembers an order to leave. The correction
-        /// follows at once, but has no event.
-        var hasLeaveIntent = false
-    }
+/// From the changes to processes and links, it derives which members can still communicate, and draws when the others
+/// notice, using memberlist's rules for probes and suspicions. A healthy pool schedules no events.
+final class LargeGossipPool: GossipPool {
+    /// A pool that starts with more members than this is a large one.
+    static let threshold = 128
 
     /// One member's view of another. It is only stored if the other member is not alive, or its status is about to
     /// change.
@@ -38,8 +28,6 @@ struct GossipPool: Sendable {
             case contact
             /// The status arrived by gossip, from the member itself or from another member.
             case gossip
-            /// A reachable member was declared dead. Its refutation arrives at the given time, if that is known yet.
-            case wrongVerdict(until: Instant?)
         }
 
         let cause: Cause
@@ -54,9 +42,9 @@ struct GossipPool: Sendable {
         var group: Int?
         /// False from a restart until the member has rejoined. During that time it sees no other members.
         var hasJoinedGroup = true
+        /// The number of times that the member has started.
+        var startCount = 0
         var pendingJoin: EventID?
-        /// True if the last join failed, because one side froze, exited or was partitioned before the join completed.
-        var hasFailedJoin = false
         var isLeaving = false
         var hasLeft = false
         /// True while the other members reject this member, because they know its name with a different address.
@@ -76,9 +64,13 @@ struct GossipPool: Sendable {
         var leaveIntents: [Int: Instant] = [:]
         /// The next `prune` event for each subject.
         var pendingPrunes: [Int: EventID] = [:]
-        /// The member's probes since it lost contact with most others, past and future.
-        var plannedProbes: [PlannedProbe] = []
         var gauges = GossipGauges()
+        /// The end of the last probe that has changed the health score.
+        var probeEnd = Instant(nanoseconds: .min)
+        /// The Lamport time of the last event in the snapshot with which the member has started.
+        var lastEventTime: UInt64 = 0
+        /// The events that the member could not receive, each with some of the members that have it.
+        var missedEvents: [(event: SerfEvent, holders: [Int])] = []
     }
 
     /// A set of members that have joined each other, directly or through other members.
@@ -118,10 +110,19 @@ struct GossipPool: Sendable {
         }
     }
 
+    struct Join: Sendable {
+        let member: Int
+        let startCount: Int
+        let contact: Int
+        let ignoresOldEvents: Bool
+        let request: Int
+    }
+
     enum Event: Sendable {
         case transition(observer: Int, subject: Int)
         case rejoin(Int)
-        case join(Int, contact: Int)
+        case join(Join)
+        case completion(request: Int, ConnectionFailure?)
         /// A rejected member announces its address again.
         case announceAddress(Int)
         case reap(observer: Int, subject: Int)
@@ -129,18 +130,19 @@ struct GossipPool: Sendable {
         case prune(observer: Int, subject: Int, isOrigin: Bool)
         /// The pool reconciles all changes to aggregated clients since the last round.
         case round
-        /// The members probe each other over unreliable links.
-        case probes
+        indirect case delivery(SerfEvent, origin: Int)
+        /// A member asks the others for the events that it has missed.
+        case pushPull(Int)
     }
 
-    var timings: GossipTimings
+    let timings: GossipTimings
     /// How long a failed member is remembered, for members that advertise their own reconnect timeout.
     var reconnectTimeouts: [Int: Duration] = [:]
     var random: SeededRandom
     var participants: [Participant] = []
     /// The groups, by ID.
     var groups: [Int: MemberGroup] = [:]
-    var links = GossipLinks()
+    var links = GossipLinks.healthy
     var queue = EventQueue<Event>()
     /// The members that each member ignores, by member number.
     var ignoredMembers: [Int: Set<Int>] = [:]
@@ -152,25 +154,20 @@ struct GossipPool: Sendable {
     var needsRound = false
     /// The number of full scans of all members. Tests compare it with the pool's size.
     var fullScanCount = 0
-    /// The next `probes` event; nil while no link is unreliable. The next three properties are empty then.
-    var probing: EventID?
-    var connectedMembers: [ConnectedMembers] = []
-    /// By suspect.
-    var falseSuspicions: [Int: FalseSuspicion] = [:]
-    /// Each member's health score, and the end of its current probe.
-    var healthScores: [Int: (score: Int, busyUntil: Instant)] = [:]
+    /// The Lamport time of the next event, and the events before it, oldest first.
+    var eventClock: UInt64 = 1
+    var recentEvents: [SerfEvent] = []
     /// Nil if the members' logs are not read.
     var log: GossipLog?
-    private var memberEvents: [MemberEvent] = []
+    var outputs: [GossipOutput] = []
 
     init(timings: GossipTimings, random: SeededRandom) {
-        self.timings = timings
+        self.timings = timings.limited
         self.random = random
     }
 
     // MARK: Queries
 
-    /// Returns the status in serf's member list. Consul reads this status.
     func listedStatus(of subject: Int, seenBy observer: Int) -> GossipStatus {
         isPruned(subject, by: observer) ? .none : status(of: subject, seenBy: observer)
     }
@@ -195,13 +192,6 @@ struct GossipPool: Sendable {
         return participants[subject].hasLeft ? .left : .failed
     }
 
-    func reached(from member: Int) -> [Int] {
-        guard isKnown(member) else { return [] }
-        guard isGossiping(member) else { return [member] }
-        return group(of: member).members.filter { canCommunicate($0, member) }
-    }
-
-    /// Returns the number of members that a member knows, itself included.
     func knownCount(by member: Int) -> Int {
         guard isKnown(member) else { return 0 }
         let members = group(of: member).members
@@ -224,20 +214,38 @@ struct GossipPool: Sendable {
     var nextLogTime: Instant? { log?.queue.next }
 
     /// Collects log lines from now on.
-    mutating func enableLog() {
+    func enableLog() {
         if log == nil {
             log = GossipLog(random: random.fork("log"), exchangeRandom: random.fork("exchanges"))
         }
     }
 
-    mutating func takeMemberEvents() -> [MemberEvent] {
-        defer { memberEvents.removeAll(keepingCapacity: !memberEvents.isEmpty) }
-        return memberEvents
+    func takeOutputs() -> [GossipOutput] {
+        defer { outputs = [] }
+        return outputs
+    }
+
+    func awakeTime(of member: Int, until time: Instant) -> Duration {
+        .zero
+    }
+
+    func roundTrips(from member: Int) -> [Duration] {
+        guard isKnown(member) else { return [] }
+
+        let members = group(of: member).members
+        return stride(from: 0, to: members.count, by: 1 + members.count / Self.threshold)
+            .filter { members[$0] != member && canCommunicate(members[$0], member) }
+            .map { links.meanRoundTrip(member, members[$0]) }
+    }
+
+    /// True if the links have a fault that this model ignores: loss, a long delay, or a partial partition.
+    var ignoresFault: Bool {
+        !links.arePartitionedCleanly(among: participants.indices.filter(isKnown), within: timings.probeInterval)
     }
 
     // MARK: Time
 
-    mutating func advance(to now: Instant) {
+    func advance(to now: Instant) {
         while let (deadline, event) = queue.popNext(upTo: now) {
             switch event {
             case .transition(let observer, let subject):
@@ -245,17 +253,20 @@ struct GossipPool: Sendable {
             case .rejoin(let member):
                 participants[member].pendingJoin = nil
                 rejoin(member, at: deadline)
-            case .join(let member, let contact):
-                participants[member].pendingJoin = nil
-                completeJoin(member, contact, at: deadline)
+            case .join(let join):
+                complete(join, at: deadline)
+            case .completion(let request, let failure):
+                outputs.append(.completed(request: request, failure))
             case .announceAddress(let member):
                 announceAddress(member, at: deadline)
             case .reap(let observer, let subject):
                 set(.none, of: subject, seenBy: observer, at: deadline)
             case .prune(let observer, let subject, let isOrigin):
                 finishPruning(subject, by: observer, isOrigin: isOrigin, at: deadline)
-            case .probes:
-                drawProbes(at: deadline)
+            case .delivery(let event, let origin):
+                deliver(event, from: origin, at: deadline)
+            case .pushPull(let member):
+                fetchMissedEvents(of: member, at: deadline)
             case .round:
                 if needsRound {
                     reconcile(at: deadline)
@@ -265,19 +276,9 @@ struct GossipPool: Sendable {
     }
 }
 
-struct MemberPair: Hashable, Sendable {
-    let low: Int
-    let high: Int
-
-    init(_ a: Int, _ b: Int) {
-        low = min(a, b)
-        high = max(a, b)
-    }
-}
-
 // MARK: Views
 
-extension GossipPool {
+extension LargeGossipPool {
     func isKnown(_ member: Int) -> Bool {
         participants.indices.contains(member) && participants[member].group != nil
     }
@@ -289,12 +290,6 @@ extension GossipPool {
 
     func group(of member: Int) -> MemberGroup {
         participants[member].group.flatMap { groups[$0] } ?? MemberGroup(members: [], tracked: [])
-    }
-
-    /// Returns true if a member's group is small enough to follow each member's probes.
-    func isSmallGroup(of member: Int) -> Bool {
-        let group = group(of: member)
-        return group.members.count <= Self.maxSmallSize && group.members.count == group.tracked.count
     }
 
     func isProbed(_ subject: Int, by observer: Int) -> Bool {
@@ -319,7 +314,7 @@ extension GossipPool {
         participants[member].isAggregated ? group.tracked : group.members
     }
 
-    mutating func set(_ status: GossipStatus, of subject: Int, seenBy observer: Int, at now: Instant) {
+    func set(_ status: GossipStatus, of subject: Int, seenBy observer: Int, at now: Instant) {
         // Serf ignores the end of a pruned member, but sees its next join.
         let isForgotten = isPruned(subject, by: observer) && status != .alive && status != .leaving
         let status = isForgotten ? .none : status
@@ -355,36 +350,37 @@ extension GossipPool {
         !ignoredMembers.isEmpty && ignoredMembers[observer]?.contains(subject) == true
     }
 
-    mutating func notify(_ status: GossipStatus, of subject: Int, to observer: Int, hasLeaveIntent: Bool = false) {
+    func notify(_ status: GossipStatus, of subject: Int, to observer: Int, hasLeaveIntent: Bool = false) {
         if ignores(subject, observer) || isPruned(subject, by: observer) {
             return
         }
-        memberEvents.append(
-            MemberEvent(observer: observer, subject: subject, status: status, hasLeaveIntent: hasLeaveIntent)
-        )
+
+        let event = MemberEvent(observer: observer, subject: subject, status: status, hasLeaveIntent: hasLeaveIntent)
+        outputs.append(.member(event))
+        guard log != nil, !participants[observer].isAggregated else { return }
+
+        switch status {
+        case .alive: outputs.append(.metric(.alive, member: observer))
+        case .failed: outputs += [.metric(.suspect, member: observer), .metric(.dead, member: observer)]
+        case .none, .leaving, .left: break
+        }
     }
 
     /// Records that a member has restarted with different tags, such as a new node ID or release.
-    mutating func changedTags(of member: Int) {
+    func changedTags(of member: Int) {
         outdatedObservers[member] = group(of: member).tracked.filter { $0 != member }
     }
 
     /// Notifies observers of the new tags of members that restarted too quickly to be seen as failed. All other
     /// observers get the tags when the member joins.
-    mutating func spreadTags() {
+    func spreadTags() {
         for subject in outdatedObservers.keys.sorted() {
             var remaining: [Int] = []
             for observer in outdatedObservers[subject] ?? [] where listedStatus(of: subject, seenBy: observer) == .alive
             {
                 if participants[subject].hasJoinedGroup, canCommunicate(observer, subject) {
-                    memberEvents.append(
-                        MemberEvent(
-                            observer: observer,
-                            subject: subject,
-                            status: .alive,
-                            isUpdate: true
-                        )
-                    )
+                    let event = MemberEvent(observer: observer, subject: subject, status: .alive, isUpdate: true)
+                    outputs.append(.member(event))
                 } else {
                     remaining.append(observer)
                 }
@@ -394,7 +390,7 @@ extension GossipPool {
         }
     }
 
-    private mutating func scheduleReaping(
+    private func scheduleReaping(
         of subject: Int,
         seenBy observer: Int,
         as status: GossipStatus,
@@ -405,15 +401,15 @@ extension GossipPool {
         let timeout: Duration
         switch status {
         case .failed: timeout = reconnectTimeouts[subject] ?? timings.reconnectTimeout
-        case .left: timeout = timings.tombstoneTimeout
+        case .left: timeout = GossipTimings.tombstoneTimeout
         case .none, .alive, .leaving: return nil
         }
 
-        let due = now + timeout + random.duration(upTo: timings.reapInterval)
+        let due = now + timeout + random.duration(upTo: GossipTimings.reapInterval)
         return queue.schedule(at: due, .reap(observer: observer, subject: subject))
     }
 
-    mutating func schedule(
+    func schedule(
         _ status: GossipStatus,
         of subject: Int,
         seenBy observer: Int,
@@ -433,7 +429,7 @@ extension GossipPool {
         )
     }
 
-    mutating func cancelTransition(of observer: Int, about subject: Int) {
+    func cancelTransition(of observer: Int, about subject: Int) {
         guard let view = participants[observer].views[subject], let transition = view.transition else { return }
         queue.cancel(transition.event)
         participants[observer].views[subject]?.transition = nil
@@ -442,7 +438,7 @@ extension GossipPool {
         }
     }
 
-    private mutating func finishTransition(of observer: Int, about subject: Int, at now: Instant) {
+    private func finishTransition(of observer: Int, about subject: Int, at now: Instant) {
         guard let transition = participants[observer].views[subject]?.transition else { return }
 
         participants[observer].views[subject]?.transition = nil
@@ -452,19 +448,9 @@ extension GossipPool {
             finishLeaving(of: subject, seenBy: observer, at: now)
         } else if observer == subject, transition.status == .left {
             hasLeft(subject, at: now)
-        } else if transition.status != .alive, canCommunicate(observer, subject) {
-            if case .wrongVerdict(let refutedAt?) = transition.cause {
-                return schedule(.alive, of: subject, seenBy: observer, at: refutedAt, because: .contact, now: now)
-            }
-            guard !awaitsRefutation(subject) else { return }
-
-            // A leaving member does not refute its status. Large pools skip repeating this check for each observer.
-            guard participants.count <= Self.maxSmallSize || !participants[subject].isLeaving else {
-                return
-            }
+        } else if transition.status != .alive, canCommunicate(observer, subject), !participants[subject].isLeaving {
+            // The subject refutes its status.
             reconcile(after: participants[observer].isAggregated ? observer : subject, at: now)
         }
     }
-
-    private static let maxSmallSize = 128
 }
