@@ -34,7 +34,10 @@ struct LocalSyncRun: Sendable {
     private var didNodeFail = false
 
     init(over state: LocalState, using random: inout SeededRandom) {
-        services = state.idsOfServices(inMapOrder: &random) { $0.isDeleted || !$0.isInSync }[...]
+        // A request adds its service and the sidecar in two steps, and the first step already starts a sync.
+        let pending = state.idsOfServices(inMapOrder: &random) { $0.isDeleted || !$0.isInSync }
+        let isAddedLater = { (id: String) in state.services[id].map { $0.isSidecar && !$0.isLocallyDefined } == true }
+        services = (pending.filter { !isAddedLater($0) } + pending.filter(isAddedLater))[...]
         checks = state.idsOfChecks(inMapOrder: &random) { $0.isDeleted || !$0.isInSync }[...]
     }
 
