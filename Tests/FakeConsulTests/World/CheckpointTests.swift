@@ -40,7 +40,8 @@ struct CheckpointTests {
 
     @discardableResult
     private func checkpoint() throws -> Checkpoint {
-        try require(world.change { try $0.takeCheckpoint() })
+        expect(world.wait(.seconds(5)) { world.cluster.membership.snapshot != nil }, "news keeps spreading")
+        return try require(world.change { try $0.takeCheckpoint() })
     }
 
     /// Lets time pass, with a checkpoint every few seconds.
@@ -194,6 +195,8 @@ struct CheckpointTests {
         process.datacenter = "dc1"
         process.federation = "dc1"
         try world.change { try $0.apply(.processJoined(process: process, [record])) }
+        expect(world.cluster.joins.hasUpcomingJoin)
+        try expectNil(world.change { try $0.takeCheckpoint() })
         expect(world.wait(.seconds(5)) { status() == .alive })
     }
 

@@ -131,7 +131,7 @@ extension Cluster {
     /// True if every datacenter has a leader, and only blocking queries are in flight.
     fileprivate var isQuiescent: Bool {
         guard requests.external.count == parked.waiterCount, !requests.isAwaitingEffectResults else { return false }
-        guard faults.restarts.isEmpty else { return false }
+        guard faults.restarts.isEmpty, !joins.hasUpcomingJoin else { return false }
 
         return agents.allSatisfy { agent in
             if links[agent.machine] != .running {

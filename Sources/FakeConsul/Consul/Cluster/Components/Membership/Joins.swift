@@ -17,6 +17,8 @@ final class Joins {
     private let requests: PendingRequests
     private let effects: EffectQueue
     private let isMultiProcess: Bool
+    /// The time by which all processes so far have begun their first join.
+    private var lastStart = Instant(nanoseconds: .min)
 
     init(
         to membership: ClusterMembership,
@@ -38,6 +40,9 @@ final class Joins {
 
     // MARK: At startup
 
+    /// True if a process has started, and is about to join its peers.
+    var hasUpcomingJoin: Bool { now < lastStart }
+
     /// Starts all joins of an agent whose process has just started.
     func begin(for agent: Agent) {
         let pools = agent.identity.poolsAreWAN
@@ -45,9 +50,9 @@ final class Joins {
             if membership.isRestoring {
                 joinPeersLater(agent, wan: wan)
             } else if hasPeers(agent, wan: wan) {
-                machines.runAfter(Self.startDelay.draw(&machines.random), at: agent) {
-                    $0.joins.joinPeers(agent, wan: wan)
-                }
+                let delay = Self.startDelay.draw(&machines.random)
+                lastStart = max(lastStart, now + delay)
+                machines.runAfter(delay, at: agent) { $0.joins.joinPeers(agent, wan: wan) }
             }
         }
 
