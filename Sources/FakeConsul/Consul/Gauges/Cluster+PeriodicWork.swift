@@ -45,8 +45,12 @@ extension Cluster {
     func addPeriodicWork(before fault: Fault) {
         switch fault {
         case .slow, .slowDisk:
-            for agent in serverAgents where agent.configuration.isObserved && links[agent.machine] != .dead {
-                addPeriodicWork(of: agent)
+            for agent in agents where agent.isTracked && agent.configuration.isObserved && links[agent.machine] != .dead
+            {
+                addPeriodicWork(
+                    of: agent,
+                    from: agent.identity.isServer ? PeriodicWork.all : PeriodicWork.gossipRoundTrips
+                )
             }
         default:
             break

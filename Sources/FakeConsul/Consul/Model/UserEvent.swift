@@ -149,3 +149,15 @@ extension UserEvent {
         filter.isEmpty || (try? RegularExpression(filter))?.isMatch(text) == true
     }
 }
+
+extension UserEvent: BinaryRecord {
+    init() {
+        self.init(name: "")
+    }
+
+    mutating func fields(_ io: inout some BinaryFields) {
+        io(&id, &name, &payload)
+        io(&nodeFilter, &serviceFilter, &tagFilter)
+        io(&version, &lamportTime)
+    }
+}

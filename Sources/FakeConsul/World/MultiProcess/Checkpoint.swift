@@ -105,15 +105,3 @@ struct AgentCheckpoint: BinaryRecord {
 }
 
 extension KeyringFile: BinaryCodable {}
-
-extension UserEvent: BinaryRecord {
-    init() {
-        self.init(name: "")
-    }
-
-    mutating func fields(_ io: inout some BinaryFields) {
-        io(&id, &name, &payload)
-        io(&nodeFilter, &serviceFilter, &tagFilter)
-        io(&version, &lamportTime)
-    }
-}

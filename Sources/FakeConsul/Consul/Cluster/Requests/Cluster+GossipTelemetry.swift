@@ -94,11 +94,4 @@ extension Cluster {
         add(.serfMessages, "sent", times: traffic.serfSent.count, total: traffic.serfSent.bytes)
         add(.serfMessages, "received", times: traffic.serfReceived.count, total: traffic.serfReceived.bytes)
     }
-
-    /// Adds the probes and exchanges of a settled pool so far, before the links change the time that they take.
-    func gossipLinksWillChange() {
-        for agent in agents where agent.isTracked && agent.configuration.isObserved && links[agent.machine] != .dead {
-            addPeriodicWork(of: agent, from: PeriodicWork.gossipRoundTrips)
-        }
-    }
 }

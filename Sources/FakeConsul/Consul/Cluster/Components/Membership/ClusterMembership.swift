@@ -8,8 +8,6 @@ protocol MembershipDelegate: AnyObject {
     func log(_ level: LogLevel, _ line: @autoclosure () -> AgentLog.Line, of agent: Agent)
     /// Called before the pools handle a timer, or a change of processes or links.
     func membersWillChange()
-    /// Called before the pools learn of a change to the links.
-    func gossipLinksWillChange()
 
     // The outputs of the pools. The delegate may change the pools while it handles them.
     func handleLANEvent(_ event: MemberEvent)
@@ -197,7 +195,6 @@ final class ClusterMembership {
         let new = links.isHealthy ? .healthy : GossipLinks(links, machines: agents.map(\.machine))
         guard new != gossipLinks else { return }
 
-        delegate.gossipLinksWillChange()
         gossipLinks = new
         for pool in gossip.all {
             pool.linksChanged(new, at: now)
