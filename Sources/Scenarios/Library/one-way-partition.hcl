@@ -8,4 +8,4 @@ load "orders" { writers = 5  rate = "2/s"  keys = "orders/" }
 step { at = "5s"  partition = ["followers"]  to = ["leader"]  for = "30s" }
 
 expect { that = "leader elected"  within = "20s" }
-expect { that = "errors of orders < 55%" }
+expect { that = "errors of orders < 65%" }

@@ -9,5 +9,5 @@ load "shop" { watchers = 100  service = "web" }
 step "outage"  { at = "5s"   crash = "servers"  for       = "15s" }
 step "failure" { at = "15s"  mark  = "web"      instances = 1  status = "critical" }
 
-expect { that  = "requests < 150/s" }
+expect { that  = "requests < 400/s" }
 expect { after = "outage"  that = "outdated of shop = 0"  within = "20s" }

@@ -115,7 +115,7 @@ extension AlertTestCommandTests {
                 "give a receiver that host"
             ),
             (
-                "election", script.replacing(#"host = "hooks.slack.com""#, with: ""), .inconclusive,
+                "rolling-restart", script.replacing(#"host = "hooks.slack.com""#, with: ""), .inconclusive,
                 "needs hooks.slack.com"
             ),
             ("dead-client", script.replacing(#""sh", "page.sh""#, with: #""cat", "missing""#), .failed, "No such file"),

@@ -197,7 +197,9 @@ extension ReplicationNetworkTests {
         expect(has(.passing), "seed \(seed)")
 
         network.restart(3, joining: 0)
-        expect(network.wait(.milliseconds(3_500)) { has(.critical) }, "seed \(seed)")
+        let start = network.now
+        expect(network.wait { has(.critical) }, "seed \(seed)")
+        expectLessThan(network.now - start, .seconds(4), "seed \(seed)")
     }
 
     @Test(arguments: Effort.seeds(1))

@@ -144,7 +144,7 @@ struct Mutation: Sendable {
         .replacing(#"servers = 5"#, in: "split-brain", with: #"servers = 4"#),
         .replacing(#"time      = "10s""#, in: "stale-follower", with: #"time      = "20s""#),
         .adding(
-            #"load "rude" { watchers = 3  key = "color"  misbehavior = "no back-off" }"#,
+            #"load "rude" { watchers = 10  key = "color"  misbehavior = "no back-off" }"#,
             to: "thundering-herd"
         ),
         .replacing(
