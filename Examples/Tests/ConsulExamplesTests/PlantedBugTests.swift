@@ -21,7 +21,8 @@ struct PlantedBugTests {
         (.trustsEmptyList, #""the pool is never empty" was violated"#),
         (.missesIndexGoingBack, #""the pool has all three instances" was still false"#),
         // The race loses an update, so the pool stays outdated.
-        (.notifiesWhileStoring, #""the pool has all three instances" was still false"#),
+        // The race can lose any of the updates.
+        (.notifiesWhileStoring, "was still false"),
     ])
     func serviceDiscovery_fails(with bug: PlantedBug, reason: String) async throws {
         try await expectFailure(with: bug, reason: reason) {
