@@ -40,7 +40,7 @@ package protocol GossipPool: AnyObject {
 
     // MARK: Queries
 
-    /// Returns the status in serf's member list, which is the one that Consul reads.
+    /// Returns the status in serf's member list. Consul reads this status.
     func listedStatus(of subject: Int, seenBy observer: Int) -> GossipStatus
     /// Returns the number of members in that list, the member itself included.
     func knownCount(by member: Int) -> Int
@@ -102,7 +102,7 @@ package struct SerfEvent: Equatable, Sendable {
     }
 }
 
-/// What a pool reports to its caller.
+/// A report from a pool to its caller.
 package enum GossipOutput: Sendable {
     case member(MemberEvent)
     indirect case event(SerfEvent, member: Int)

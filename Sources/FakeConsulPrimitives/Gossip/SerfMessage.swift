@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// What a member announces about itself.
+/// The address and the settings that a member announces.
 package struct MemberIdentity: Equatable, Sendable {
     /// These numbers rise whenever a new process has another address, or other tags.
     package var address = 0, tags = 0

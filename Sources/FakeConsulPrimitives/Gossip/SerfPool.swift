@@ -33,7 +33,7 @@ package final class SerfPool: GossipPool {
     }
 
     var random: SeededRandom
-    /// False for a pool that never settles, with which tests compare one that does.
+    /// If false, the pool never settles. Tests use that to check that sleep changes nothing.
     let maySleep: Bool
     private(set) var links = GossipLinks.healthy
     private(set) var processes: [Int: Process] = [:]

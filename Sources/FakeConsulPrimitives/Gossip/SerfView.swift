@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// What a `SerfNode` knows about its pool. The dictionaries are keyed by member number, and include the node itself.
+/// A `SerfNode`'s knowledge of its pool. The dictionaries are keyed by member number, and include the node itself.
 package struct SerfView: Sendable {
     /// Memberlist's record of a member.
     package struct Peer: Sendable {

@@ -33,7 +33,7 @@ struct GossipChaosTests {
             expectNil(pool.pool.nextDeadline.flatMap { $0 - pool.now < .seconds(3_600) ? $0 : nil }, "seed \(seed)")
             expect(pool.pool.isSettled, "seed \(seed)")
             for member in 0..<pool.size {
-                // Serf can list a live member as leaving for good, after a late exchange with one that saw it leave.
+                // A late exchange of state can make serf list a live member as leaving for good.
                 let gone = (0..<pool.size).filter { ![.alive, .leaving].contains(pool.status($0, by: member)) }
                 expectEqual(gone, [], "seed \(seed), member \(member)")
                 expectEqual(pool.events[member]?.count { $0 == "last" }, 1, "seed \(seed), member \(member)")

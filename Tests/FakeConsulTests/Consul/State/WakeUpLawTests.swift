@@ -44,7 +44,7 @@ struct WakeUpLawTests {
 }
 
 private struct WatchedRead {
-    /// What a read watches in Consul, which decides the writes that must wake it.
+    /// The data that a read watches in Consul. It decides which writes must wake the read.
     enum Subject {
         /// Its index. It wakes whenever a write raises that index.
         case index
