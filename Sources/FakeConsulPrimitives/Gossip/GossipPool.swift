@@ -196,6 +196,8 @@ package struct GossipTraffic: Sendable {
     /// Serf's intents and events.
     package var serfSent = Total(), serfReceived = Total()
     package var connected = 0, accepted = 0
+
+    package init() {}
 }
 
 /// The current values of a member's memberlist and serf.

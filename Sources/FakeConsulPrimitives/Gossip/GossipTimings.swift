@@ -37,7 +37,7 @@ package struct GossipTimings: Equatable, Sendable {
     )
 
     /// The number of members that relay a probe (memberlist's `IndirectChecks`).
-    static let indirectChecks = 3
+    package static let indirectChecks = 3
     /// A probe may take one interval more than this (memberlist's `AwarenessMaxMultiplier` is 8).
     static let maxHealthScore = 7
     /// A suspicion without confirmations lasts this many times longer than one with enough of them.
@@ -75,7 +75,7 @@ package struct GossipTimings: Equatable, Sendable {
     }
 
     /// Returns how often a member sends each piece of news (memberlist's `retransmitLimit`).
-    func transmissions(members: Int) -> Int {
+    package func transmissions(members: Int) -> Int {
         retransmitMultiplier * Self.digitCount(of: members)
     }
 

@@ -22,6 +22,7 @@ extension LargeGossipPool {
 
         var holders = [origin]
         var unreached: [Int] = []
+        countTraffic(of: event, at: origin)
         for member in group(of: origin).members where member != origin && participants[member].condition != .dead {
             guard canCommunicate(member, origin) else {
                 unreached.append(member)
@@ -29,6 +30,7 @@ extension LargeGossipPool {
             }
 
             outputs.append(.event(event, member: member))
+            countTraffic(of: event, at: member)
             if holders.count < Self.maxHolders {
                 holders.append(member)
             }
@@ -56,10 +58,21 @@ extension LargeGossipPool {
         }
     }
 
-    /// Gives a restarted member the events since the last one in its snapshot.
+    /// Gives a restarted member the events since the last one in its snapshot. Those after its start were delivered.
     func replayEvents(at member: Int) {
-        for event in recentEvents where event.time > participants[member].lastEventTime {
+        for event in participants[member].eventsBeforeStart.takeAll() {
             outputs.append(.event(event, member: member))
         }
+    }
+
+    /// Counts the packets of an event. Each member sends it equally often, so on average it receives as many copies.
+    private func countTraffic(of event: SerfEvent, at member: Int) {
+        guard log != nil, !participants[member].isAggregated else { return }
+
+        var traffic = GossipTraffic()
+        traffic.serfSent.count = timings.transmissions(members: group(of: member).members.count)
+        traffic.serfSent.bytes = traffic.serfSent.count * event.size
+        traffic.serfReceived = traffic.serfSent
+        outputs.append(.metric(.traffic(traffic), member: member))
     }
 }

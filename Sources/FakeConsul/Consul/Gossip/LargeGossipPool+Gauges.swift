@@ -50,7 +50,7 @@ extension LargeGossipPool {
         }
 
         guard let peer = drawUnsuspectedPeer(of: member, at: now, using: &random),
-            participants[peer].condition != .dead, links.connects(member, peer)
+            failure(from: member, to: peer) == nil
         else {
             return
         }
@@ -96,20 +96,29 @@ extension LargeGossipPool {
 
     // MARK: Health score
 
-    /// Applies the outcome of a probe to a member's health score. It rises if a probe fails, and a helper doesn't
-    /// respond either (memberlist's `probeNode`).
+    /// Applies the outcome of a probe to a member's health score. If the probe fails, the score rises by one for each
+    /// helper that doesn't respond either (memberlist's `probeNode`).
     func scoreProbe(of subject: Int, by member: Int, at now: Instant, in log: inout GossipLog) {
         guard participants[member].probeEnd <= now else { return }
 
         let score = participants[member].gauges.healthScore
+        if score > 0 {
+            log.metrics.append(.metric(.degradedProbe, member: member))
+        }
         guard suspicionStart(of: subject, by: member) != nil else {
             return participants[member].gauges.setHealthScore(score - 1, at: now)
         }
 
         let limit = interval(of: .probe, at: member) * (score + 1)
-        let helper = drawUnsuspectedPeer(of: member, at: now, using: &log.random)
-        let hasNack = helper.map { canCommunicate(member, $0) } == true && timings.probeTimeout * 2 < limit
+        let helpers = (0..<GossipTimings.indirectChecks).compactMap { _ in
+            drawUnsuspectedPeer(of: member, at: now, using: &log.random)
+        }
+        // A helper sends its nack after its own timeout. If that is just when the probe ends, the two race.
+        let margin = limit - timings.probeTimeout * 2
+        let missed = helpers.count { helper in
+            !canCommunicate(member, helper) || margin < .zero || margin == .zero && log.random.below(2) == 0
+        }
         participants[member].probeEnd = now + limit
-        log.queue.schedule(at: now + limit, .healthScore(score + (hasNack ? 0 : 1), member: member))
+        log.queue.schedule(at: now + limit, .healthScore(score + (helpers.isEmpty ? 1 : missed), member: member))
     }
 }

@@ -9,7 +9,7 @@ extension LargeGossipPool {
         ensureCapacity(for: member)
         reconnectTimeouts[member] = process.reconnectTimeout
         participants[member].startCount += 1
-        participants[member].lastEventTime = process.lastEventTime
+        participants[member].eventsBeforeStart = recentEvents.filter { $0.time > process.lastEventTime }
         eventClock = max(eventClock, process.lastEventTime + 1)
         defer {
             if process.hasNewTags {

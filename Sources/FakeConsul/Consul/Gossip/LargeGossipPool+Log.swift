@@ -26,6 +26,8 @@ struct GossipLog: Sendable {
     var queue = EventQueue<Entry>()
     /// The members whose routines are in the queue.
     var running: [Routine: Set<Int>] = [:]
+    /// The metrics of the routines, which are collected together with the lines.
+    var metrics: [GossipOutput] = []
 
     /// Each member's next push/pull exchange, for its `GossipGauges`, and the members that have one.
     var exchanges = EventQueue<Int>()

@@ -67,8 +67,8 @@ final class LargeGossipPool: GossipPool {
         var gauges = GossipGauges()
         /// The end of the last probe that has changed the health score.
         var probeEnd = Instant(nanoseconds: .min)
-        /// The Lamport time of the last event in the snapshot with which the member has started.
-        var lastEventTime: UInt64 = 0
+        /// The events between the last one in the member's snapshot and its start, until a join has replayed them.
+        var eventsBeforeStart: [SerfEvent] = []
         /// The events that the member could not receive, each with some of the members that have it.
         var missedEvents: [(event: SerfEvent, holders: [Int])] = []
     }

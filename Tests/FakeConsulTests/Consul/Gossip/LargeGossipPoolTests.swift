@@ -55,6 +55,22 @@ struct LargeGossipPoolTests {
         expectEqual(harness.events.values.count { $0 == ["deploy"] }, 200)
     }
 
+    @Test func restartedMember_getsEachEventOnce_howeverOftenItJoins() {
+        var harness = pool(200).harness
+        harness.input { $0.stopped(1, at: $1) }
+        harness.input { $0.fire("before", from: 0, at: $1) }
+        harness.run(.seconds(2))
+        harness.input { $0.started(1, at: $1) }
+        harness.input { $0.fire("after", from: 0, at: $1) }
+        harness.run(.seconds(2))
+
+        for contact in [0, 2] {
+            harness.input { $0.join(1, to: contact, ignoringOldEvents: false, request: 0, at: $1) }
+        }
+        harness.run(.seconds(180))
+        expectEqual(harness.events[1]?.sorted(), ["after", "before"])
+    }
+
     @Test func seriesOfDeaths_doesNotHideTheFirst() {
         var harness = pool(60).harness
         for member in (10..<60).reversed() {

@@ -25,6 +25,19 @@ struct LargeClusterTests {
         expect(!cluster.agents[6].metrics.hasCounted(.serfMember, ["failed", "lan"]))
     }
 
+    @Test func server_countsSerfsMessages_andItsDegradedProbes() throws {
+        let world = try TestWorld(servers: 1, clients: 130)
+        let server = world.cluster.agents[0]
+        try world.inject(.crash(AgentSelector(stringLiteral: (71...130).map { "c\($0)" }.joined(separator: ","))))
+        expectEqual(world.send("PUT", "/v1/event/fire/deploy", at: "s1")?.status, 200)
+        world.advance(by: .seconds(40))
+
+        expectEqual(world.send("GET", "/v1/agent/metrics", at: "s1")?.status, 200)
+        expect(server.metrics.hasCounted(.serfMessages, ["sent", "lan"]))
+        expect(server.metrics.hasCounted(.serfMessages, ["received", "lan"]))
+        expect(server.metrics.hasCounted(.memberlistDegraded, ["probe", "lan"]))
+    }
+
     @Test func clientAgent_seesADeath_noSoonerThanTheServers() throws {
         let world = try TestWorld(servers: 1, clients: 130)
         func failed(at name: String) throws -> [String] {

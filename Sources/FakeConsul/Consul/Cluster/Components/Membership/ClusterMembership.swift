@@ -561,9 +561,14 @@ final class ClusterMembership {
         }
     }
 
+    /// Returns the lines that have no event of their own, and counts the metrics that come with them.
     func takeLogLines(upTo limit: Instant) -> [(line: GossipLogLine, wan: Bool)] {
-        defer { nextLogTime = gossip.all.compactMap(\.nextLogTime).min() }
-        return gossip.takeLogLines(upTo: limit)
+        let lines = gossip.takeLogLines(upTo: limit)
+        nextLogTime = gossip.all.compactMap(\.nextLogTime).min()
+        for pool in gossip.large {
+            deliver(pool.log?.metrics.takeAll() ?? [], wan: pool === gossip.wan)
+        }
+        return lines
     }
 
     func gauges(of agent: Agent, wan: Bool) -> GossipGauges {
