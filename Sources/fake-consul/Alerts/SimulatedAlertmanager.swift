@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: MIT
+
+import FakeConsul
+import Scenarios
+
+/// Turns firing alerts into pages, as an Alertmanager with its default settings does.
+struct SimulatedAlertmanager {
+    typealias Period = RuleEvaluator.Period
+
+    private let options: LoadedRules.Options
+    /// If an alert resolves at the very moment of a message, it is chance which of the two comes first.
+    private let isFirstToSend: Bool
+
+    private static let groupInterval = Duration.seconds(300)
+    private static let repeatInterval = Duration.seconds(4 * 3600)
+
+    init(_ options: LoadedRules.Options, seed: UInt64) {
+        self.options = options
+        isFirstToSend = seed % 2 == 0
+    }
+
+    /// Selects at least the rules whose alerts can page.
+    var pagingSelector: String {
+        let names = options.severities.map { $0.flatMap { $0.isLetter || $0.isNumber ? "\($0)" : "." } }
+        return names.isEmpty || options.scraping.setsSeverities
+            ? "" : "{severity=~'\(names.map { String($0) }.joined(separator: "|"))'}"
+    }
+
+    func canPage(_ alert: RuleEvaluator.ActiveAlert) -> Bool {
+        guard let labels = alert.sentLabels else { return false }
+        return options.severities.isEmpty || options.severities.contains(labels["severity"] ?? "")
+    }
+
+    /// Returns the messages for the periods in which alerts have fired.
+    ///
+    /// Alerts are grouped by their name. A group sends its new alerts after `group_wait`, and then at each
+    /// `group_interval`, until none of them fires any more. A group without a change repeats its message after
+    /// `repeat_interval`.
+    ///
+    /// - Parameter start: the end of the computed past. That past has no pages, so an alert that has always fired is
+    ///   new at this time.
+    func pages(for periods: [Period], from start: Instant, until end: Instant) -> [Page] {
+        let firing = periods.filter { canPage($0.alert) && $0.time.upperBound > start }
+        var pages: [Page] = []
+        for name in firing.map({ $0.alert.labels["alertname"] }).unique {
+            var remaining = firing.filter { $0.alert.labels["alertname"] == name }
+            var (sent, next): (Set<String>, Instant?) = ([], nil)
+            var lastMessage = Instant.latest
+            while let first = remaining.first,
+                case let time = next ?? max(first.time.lowerBound, start) + options.groupWait,
+                time <= end
+            {
+                remaining.removeAll { $0.time.upperBound < time || $0.time.upperBound == time && !isFirstToSend }
+                let current = remaining.filter { $0.time.lowerBound <= time }.map(\.alert)
+                let isSame = sent == Set(current.map(\.text))
+                let isRepeated = isSame && lastMessage <= time - Self.repeatInterval
+                lastMessage = isSame && !isRepeated ? lastMessage : time
+                let new = current.filter { isRepeated || !sent.contains($0.text) }
+                if !new.isEmpty {
+                    var page = Page(at: time, name: Page.name(ofAlerts: new.map(\.labels)), series: new.map(\.text))
+                    page.hasAlwaysFired = first.time.lowerBound <= start && sent.isEmpty
+                    pages.append(page)
+                }
+                sent = Set(current.map(\.text))
+                next = current.isEmpty ? nil : time + Self.groupInterval
+            }
+        }
+        return pages.sorted { $0.at < $1.at }
+    }
+
+    /// Explains why an alert that has fired may not have paged, as in "fired, but alert_relabel_configs drops it".
+    func reasonForSilence(about firing: Period, among periods: [Period], until end: Instant) -> String? {
+        let (alert, time) = firing
+        guard let sent = alert.sentLabels else { return "fired, but alert_relabel_configs drops it" }
+        guard canPage(alert) else { return "fired, but with the severity \(GoQuote.quote(sent["severity"] ?? ""))" }
+
+        let hasEarlierAlert = periods.contains {
+            $0.alert.isFiring && $0.alert.labels["alertname"] == alert.labels["alertname"]
+                && $0.time.lowerBound < time.lowerBound && $0.time.upperBound > time.lowerBound - Self.groupInterval
+        }
+        guard !hasEarlierAlert else {
+            return "fired, but after an earlier alert of that name, it may wait for the group_interval of "
+                + brief(Self.groupInterval)
+        }
+
+        let length = min(time.upperBound, end) - time.lowerBound
+        guard length <= options.groupWait else { return nil }
+        return "fired for \(brief(length)), but group_wait is \(brief(options.groupWait))"
+    }
+}
