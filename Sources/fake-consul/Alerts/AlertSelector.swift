@@ -14,7 +14,7 @@ struct AlertSelector {
 
         let labels = text.dropFirst(head.count)
         guard labels.isEmpty || labels.last == "}", let query = try? PromQL("ALERTS" + labels),
-            case .selector = query.kind, let selector = query.selectors.first?.selector
+            case .selector = query.kind, let selector = query.selectors.first?.selector, selector.metric == "ALERTS"
         else {
             throw FakeConsulError("expected labels as in PromQL, such as {node='c2'}, not \(labels)")
         }

@@ -11,7 +11,7 @@ struct LoadedRules: Sendable {
         var alternatives: [(flags: String, scraping: Scraping)] = []
         /// The number of servers; nil for each scenario's own.
         var servers: Int?
-        /// The names of the alerts to leave out.
+        /// The names of the rules to leave out.
         var skipped: [String] = []
         var groupWait = Duration.zero
         /// The severities that page; empty for all.
@@ -52,12 +52,19 @@ struct LoadedRules: Sendable {
     let others: [String]
     /// True if the agents only have certificates because a rule reads their expiry, which is 0 without TLS.
     let assumesCertificates: Bool
+    /// The rules that have a field which we don't know. Prometheus may not load their file, so no alert can be tested.
+    let withUnknownFields: [RuleFile.Rule]
+    /// The file that promtool evaluates. It has the alerts under test, and the rules that they read.
+    let evaluatedFile: [UInt8]
+    /// A warning if promtool rejects a part of the file that it doesn't have to evaluate.
+    let loadWarning: String?
 
     /// - Throws: `FakeConsulError` if promtool is not installed, or rejects the rules.
     init(_ file: RuleFile, _ options: Options) throws {
-        try Promtool.requireAcceptance(of: file)
+        withUnknownFields = file.rules.filter { $0.unknownField != nil && !options.skipped.contains($0.name) }
 
         var options = options
+        options.scraping.gaps += withUnknownFields.compactMap(\.unknownField).prefix(1)
         options.scraping.assumesNames = false
         assumesCertificates =
             options.scraping.hasCertificates == nil
@@ -91,10 +98,43 @@ struct LoadedRules: Sendable {
         }
 
         // A constant, as in a dead man's switch, says nothing about Consul.
-        let isTested = { (alert: Alert) in alert.inputs.concernsConsul && !alert.rule.query.selectors.isEmpty }
+        let isTested = { (alert: Alert) in alert.inputs.concernsConsul && !alert.rule.isConstant }
         alerts = all.filter(isTested)
         others = all.filter { !isTested($0) }.map(\.rule.name)
+
+        let numbers = { (isIncluded: (Int, RuleFile.Rule) -> Bool) in
+            Set(file.rules.indices.filter { file.rules[$0].unknownField == nil && isIncluded($0, file.rules[$0]) })
+        }
+        let (tested, sources) = (Set(alerts.map(\.number)), Set(alerts.flatMap(\.inputs.sources).map(\.name)))
+        let evaluated = numbers { $1.syntaxError == nil && (tested.contains($0) || sources.contains($1.name)) }
+        let required = numbers { evaluated.contains($0) || !options.skipped.contains($1.name) }
+        evaluatedFile = file.excerpt(of: evaluated, rewritingExpressions: Promtool.withOpenRanges).json
+        loadWarning = try Self.requireAcceptance(of: required, in: file, testing: alerts)
         try checkSeverities()
+    }
+
+    /// Throws if promtool rejects one of these rules. Returns a warning if it only rejects other parts of the file.
+    private static func requireAcceptance(
+        of numbers: Set<Int>,
+        in file: RuleFile,
+        testing alerts: [Alert]
+    ) throws(FakeConsulError) -> String? {
+        guard let ofFile = try Promtool.rejection(of: file.asWritten) else { return nil }
+        guard let rejection = try Promtool.rejection(of: file.excerpt(of: numbers)) else {
+            return "a Prometheus of promtool's version would not load \(file.name), so the results only hold for one "
+                + "that accepts this: \(ofFile.reason)"
+        }
+
+        let rejected = numbers.sorted().map { file.rules[$0] }.filter(rejection.concerns)
+        let readers = alerts.filter { $0.inputs.sources.contains { $0.syntaxError == nil && rejection.concerns($0) } }
+        let names = ShellCommand.quoted((rejected + readers.map(\.rule)).map(\.name).unique.joined(separator: ","))
+        let problem =
+            rejected.compactMap(\.syntaxError).first.map { "\($0). promtool rejects it too" }
+            ?? "\(file.name): promtool rejects it: \(rejection.reason)"
+        throw FakeConsulError(
+            "\(problem). If your own Prometheus is newer and accepts it, install that version's promtool"
+                + (rejected.isEmpty ? "" : ", or run alerts test with -skip \(names)")
+        )
     }
 
     private func checkSeverities() throws(FakeConsulError) {
@@ -141,7 +181,8 @@ struct LoadedRules: Sendable {
 
     /// The time after which the slowest alert has paged for a lasting outage, unless it waits for an average.
     var longestWait: Duration {
-        (timedAlerts.map(\.rule.forDuration).max() ?? .zero) + longestInterval * 4 + options.groupWait
+        (timedAlerts.map { $0.rule.forDuration + $0.inputs.queryOffset }.max() ?? .zero) + longestInterval * 4
+            + options.groupWait
     }
 
     func plan(for scenario: Scenario, on testbed: Testbed) -> ScrapeLog.Plan {
@@ -238,7 +279,8 @@ extension Scenario {
 }
 
 extension JSONValue {
-    fileprivate func with(_ name: String, _ value: JSONValue) -> JSONValue {
+    /// Returns an object in which a member has this value.
+    func with(_ name: String, _ value: JSONValue) -> JSONValue {
         .object(members.filter { $0.name != name } + [(name, value)])
     }
 

@@ -23,9 +23,11 @@ struct PromQL: Sendable {
 
     struct Matcher: Sendable {
         let label: String
-        /// `=`, `!=`, `=~` or `!~`.
+        /// One of `signs`.
         let sign: String
         let value: String
+
+        static let signs = ["!=", "=~", "!~", "="]
     }
 
     /// The labels that an aggregation or an operator names.
@@ -66,6 +68,9 @@ struct PromQL: Sendable {
         self.range = range
         self.lookback = lookback
     }
+
+    /// Stands for an expression that can't be parsed. Nothing follows from it about metrics, labels or values.
+    static let unreadable = PromQL(.text(""), 0..<0)
 
     var text: String? {
         if case .text(let text) = kind {
@@ -231,8 +236,8 @@ private struct Parser {
         try expect("(")
 
         while !take(")") {
-            guard token.isName else { throw unexpected("a label") }
-            labels.append(token.spelling)
+            guard let label = token.label else { throw unexpected("a label") }
+            labels.append(label)
             next += 1
             if !take(","), !token.isSymbol(")") {
                 throw unexpected("a comma or )")
@@ -274,27 +279,19 @@ private struct Parser {
         while true {
             var lookback = query.lookback
             if take("[") {
-                guard case .duration(let range) = token.kind else {
-                    throw unexpected("a duration such as 5m")
-                }
-
-                while !token.isSymbol("]"), token.kind != .end {
+                lookback += try duration { parser throws(PromQLError) in try parser.expression() }
+                // The step of a subquery doesn't matter here.
+                let isSubquery = token.startsSubqueryStep
+                while isSubquery, !token.isSymbol("]"), token.kind != .end {
                     next += 1
                 }
 
                 try expect("]")
-                lookback += range
             } else if token.isWord("offset") {
                 next += 1
-                let isNegative = take("-")
-                guard case .duration(let offset) = token.kind else {
-                    throw unexpected("a duration such as 5m")
-                }
-
-                next += 1
-                if !isNegative {
-                    lookback += offset
-                }
+                let isNegative = !take("+") && take("-")
+                let offset = try duration { parser throws(PromQLError) in try parser.primary() }
+                lookback += isNegative ? .zero : offset
             } else if take("@") {
                 _ = take("-")
                 next += token.kind == .end ? 0 : 1
@@ -310,6 +307,17 @@ private struct Parser {
         }
     }
 
+    /// Reads a duration, which can also be a number of seconds, or arithmetic on both.
+    private mutating func duration(
+        _ read: (inout Parser) throws(PromQLError) -> PromQL
+    ) throws(PromQLError) -> Duration {
+        let error = unexpected("a duration such as 5m")
+        guard token.seconds != nil || token.isSymbol("("), case .number(let seconds) = try read(&self).kind,
+            let duration = PromQLToken.duration(seconds: seconds)
+        else { throw error }
+        return duration
+    }
+
     // MARK: Values
 
     private mutating func primary() throws(PromQLError) -> PromQL {
@@ -318,6 +326,9 @@ private struct Parser {
         case .number(let number):
             next += 1
             return PromQL(.number(number), first.range)
+        case .duration(let duration):
+            next += 1
+            return PromQL(.number(duration.inSeconds), first.range)
         case .text(let text):
             next += 1
             return PromQL(.text(text), first.range)
@@ -334,7 +345,7 @@ private struct Parser {
             return PromQL(query.kind, range, lookback: query.lookback, query.clauses)
         case .symbol where first.spelling == "{":
             return try selector(nil)
-        case .symbol, .duration, .end:
+        case .symbol, .end:
             throw unexpected("a metric or a number")
         }
     }
@@ -374,23 +385,11 @@ private struct Parser {
         var matchers: [PromQL.Matcher] = []
         if take("{") {
             while !take("}") {
-                let label = token
-                guard label.isName else { throw unexpected("a label") }
-
-                next += 1
-                let sign = token.spelling
-                guard token.kind == .symbol, ["=", "!=", "=~", "!~"].contains(sign) else {
-                    throw unexpected("=, !=, =~ or !~")
-                }
-
-                next += 1
-                guard case .text(let value) = token.kind else { throw unexpected("a quoted string") }
-
-                next += 1
-                if label.spelling == "__name__", sign == "=" {
-                    metric = value
+                let matcher = try matcher()
+                if matcher.label == "__name__", matcher.sign == "=" {
+                    metric = matcher.value
                 } else {
-                    matchers.append(PromQL.Matcher(label: label.spelling, sign: sign, value: value))
+                    matchers.append(matcher)
                 }
 
                 if !take(","), !token.isSymbol("}") {
@@ -403,5 +402,25 @@ private struct Parser {
             .selector(PromQL.VectorSelector(metric: metric, matchers: matchers)),
             start..<tokens[next - 1].range.upperBound
         )
+    }
+
+    /// Reads `label="value"`, or the quoted name of a metric.
+    private mutating func matcher() throws(PromQLError) -> PromQL.Matcher {
+        let isQuoted = !token.isName
+        guard let label = token.label else { throw unexpected("a label") }
+
+        next += 1
+        if isQuoted, token.isSymbol(",") || token.isSymbol("}") {
+            return PromQL.Matcher(label: "__name__", sign: "=", value: label)
+        }
+
+        let sign = token.spelling
+        guard token.kind == .symbol, PromQL.Matcher.signs.contains(sign) else { throw unexpected("=, !=, =~ or !~") }
+
+        next += 1
+        guard case .text(let value) = token.kind else { throw unexpected("a quoted string") }
+
+        next += 1
+        return PromQL.Matcher(label: label, sign: sign, value: value)
     }
 }

@@ -22,6 +22,27 @@ struct PromQLToken: Equatable {
 
     var isName: Bool { kind == .name }
 
+    /// The label that the token names. Since Prometheus 3, a quoted name can have any character.
+    var label: String? {
+        switch kind {
+        case .name: spelling
+        case .text(let text): text
+        case .number, .duration, .symbol, .end: nil
+        }
+    }
+
+    /// The value of a number or a duration. Since Prometheus 3, each can stand for the other.
+    var seconds: Double? {
+        switch kind {
+        case .number(let number): number
+        case .duration(let duration): duration.inSeconds
+        case .name, .text, .symbol, .end: nil
+        }
+    }
+
+    /// True for the colon in `[5m:1m]`, which is scanned like the start of a name.
+    var startsSubqueryStep: Bool { isName && spelling.hasPrefix(":") }
+
     func isSymbol(_ symbol: String) -> Bool {
         kind == .symbol && spelling == symbol
     }
@@ -111,7 +132,7 @@ extension PromQLToken {
 
         let spelling = String(decoding: text[start..<end], as: UTF8.self)
         let range = start..<end
-        if let number = Double(spelling), number.isFinite {
+        if let number = Double(spelling.filter { $0 != "_" }), number.isFinite {
             return PromQLToken(kind: .number(number), spelling: spelling, range: range)
         }
 
@@ -145,6 +166,14 @@ extension PromQLToken {
         ("y", .seconds(31_536_000)),
     ]
 
+    private static let maxMilliseconds: Int64 = 3_153_600_000_000
+
+    /// Returns nil for a time that is negative or longer than a hundred years.
+    static func duration(seconds: Double) -> Duration? {
+        let milliseconds = (seconds * 1_000).rounded()
+        return (0...Double(maxMilliseconds)).contains(milliseconds) ? .milliseconds(Int64(milliseconds)) : nil
+    }
+
     /// Parses a Prometheus duration, such as `1d` or `1h30m`; nil if it is invalid or longer than a hundred years.
     static func duration(_ text: String) -> Duration? {
         var rest = text[...]
@@ -155,7 +184,7 @@ extension PromQLToken {
             guard let count = Int64(digits),
                 count < 1 << 40,
                 let length = units.first(where: { $0.name == unit })?.length,
-                count <= 3_153_600_000_000 / length.milliseconds
+                count <= maxMilliseconds / length.milliseconds
             else {
                 return text == "0" ? .zero : nil
             }

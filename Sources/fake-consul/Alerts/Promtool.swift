@@ -23,11 +23,40 @@ struct Promtool {
         }
     }
 
-    /// Throws if promtool is not installed, or if Prometheus would not load a file.
-    static func requireAcceptance(of file: RuleFile) throws(FakeConsulError) {
-        let reason: String?
+    /// The reason why Prometheus would not load a file.
+    struct Rejection {
+        fileprivate let output: String
+
+        /// The first error, without paths and positions, which refer to a temporary file.
+        var reason: String {
+            let errors = output.split(separator: rulesName + ": ").dropFirst().first ?? output[...]
+            let lines = errors.split(separator: "\n").filter { !$0.hasPrefix("/") }
+            return lines.map { $0.drop { $0.isNumber || $0 == ":" || $0 == " " } }.joined(separator: " ")
+                .replacing("line 1: ", with: "")
+        }
+
+        /// Returns true if one of the errors names a rule.
+        func concerns(_ rule: RuleFile.Rule) -> Bool {
+            output.contains(", \(GoQuote.quote(rule.name)): ")
+        }
+    }
+
+    private static let rulesName = "rules.json"
+
+    /// Returns nil if Prometheus would load a rule file.
+    ///
+    /// - Throws: `FakeConsulError` if promtool can't be run.
+    static func rejection(of file: JSONValue) throws(FakeConsulError) -> Rejection? {
+        let result = try run(["check", "rules", rulesName], on: [(rulesName, file.json)])
+        return result.status == 0 ? nil : Rejection(output: result.output)
+    }
+
+    private static func run(
+        _ arguments: [String],
+        on files: [(name: String, content: [UInt8])]
+    ) throws(FakeConsulError) -> (status: Int32, output: String) {
         do throws(IOError) {
-            reason = try rejection(of: file)
+            return try Tool.run(["promtool"] + arguments, on: files)
         } catch {
             throw FakeConsulError(
                 """
@@ -37,27 +66,6 @@ struct Promtool {
                 """
             )
         }
-
-        if let reason {
-            let advice = ". If your own Prometheus is newer and accepts it, install that version's promtool"
-            throw FakeConsulError(
-                "\(file.name): promtool rejects it: \(reason.replacing("line 1: ", with: ""))\(advice)"
-            )
-        }
-    }
-
-    /// Returns the reason why Prometheus would not load a file; nil if it would.
-    ///
-    /// - Throws: `IOError` if promtool can't be run.
-    static func rejection(of file: RuleFile) throws(IOError) -> String? {
-        let name = "rules.json"
-        let result = try Tool.run(["promtool", "check", "rules", name], on: [(name, file.forPromtool.json)])
-        guard result.status != 0 else { return nil }
-
-        // Paths and positions refer to the temporary file.
-        let errors = result.output.split(separator: name + ": ").dropFirst().first ?? result.output[...]
-        let lines = errors.split(separator: "\n").filter { !$0.hasPrefix("/") }
-        return lines.map { $0.drop { $0.isNumber || $0 == ":" || $0 == " " } }.joined(separator: " ")
     }
 
     /// Shortens each range of an expression by a millisecond.
@@ -67,9 +75,10 @@ struct Promtool {
     static func withOpenRanges(_ expression: String) -> String {
         let tokens = (try? PromQLToken.scan(expression)) ?? []
         var bytes = Array(expression.utf8)
-        for index in tokens.indices.dropFirst().reversed() {
-            guard tokens[index - 1].spelling == "[",
-                case .duration(let range) = tokens[index].kind, range > .milliseconds(1)
+        for index in tokens.indices.dropFirst().dropLast().reversed() {
+            guard tokens[index - 1].isSymbol("["),
+                tokens[index + 1].isSymbol("]") || tokens[index + 1].startsSubqueryStep,
+                let range = tokens[index].seconds.flatMap(PromQLToken.duration(seconds:)), range > .milliseconds(1)
             else {
                 continue
             }
@@ -84,10 +93,11 @@ struct Promtool {
     /// Evaluates the rules over the whole series, and returns the results of the queries.
     static func evaluate(
         _ queries: [Query],
-        _ file: RuleFile,
+        _ rules: LoadedRules,
         on log: ScrapeLog,
         every interval: Duration
     ) throws(FakeConsulError) -> [Sample] {
+        let file = rules.file
         let text = { (time: Duration) in JSONValue.string("\(time.milliseconds)ms") }
         // This always has a result, so output that we don't understand can't be taken for silence.
         let control: Query = ("vector(42)", .zero)
@@ -95,7 +105,7 @@ struct Promtool {
             ["expr": .string($0.expression), "eval_time": text($0.at)] as JSONValue
         }
         let test: JSONValue = [
-            "rule_files": .array(["rules.json"]),
+            "rule_files": .array([.string(rulesName)]),
             "evaluation_interval": text(interval),
             "group_eval_order": .array(file.groupNames.map { .string($0) }),
             "tests": .array([
@@ -107,18 +117,8 @@ struct Promtool {
             ]),
         ]
 
-        let files = [
-            (name: "rules.json", content: file.forPromtool.json),
-            (name: "test.json", content: test.json),
-        ]
-
-        let result: (status: Int32, output: String)
-        do throws(IOError) {
-            result = try Tool.run(["promtool", "test", "rules", "test.json"], on: files)
-        } catch {
-            throw FakeConsulError(error.message)
-        }
-
+        let files = [(name: rulesName, content: rules.evaluatedFile), (name: "test.json", content: test.json)]
+        let result = try run(["test", "rules", "test.json"], on: files)
         let samples = try read(result.output)
         if !samples.contains(where: { $0.expression == control.expression }) {
             if let (rule, rest) = result.output.cut(at: " rule: ")?.1.cut(at: ", time: "),
@@ -233,7 +233,7 @@ private struct Scanner {
 
         var labels: [(name: String, value: String)] = []
         while !take("}") {
-            let name = prefix { $0 != UInt8(ascii: "=") }
+            let name = quoted() ?? prefix { $0 != UInt8(ascii: "=") }
             guard take("="), let value = quoted() else { break }
             labels.append((name, value))
             _ = take(", ")

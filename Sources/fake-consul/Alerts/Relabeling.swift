@@ -10,7 +10,7 @@ extension LabelSet {
     /// Returns the labels in Prometheus' notation, such as `up{job="consul"}`. The value of `nameLabel` is the name.
     func text(namedBy nameLabel: String) -> String {
         let others = filter { $0.key != nameLabel }.sorted { $0.key < $1.key }
-        let pairs = others.map { "\($0.key)=\(GoQuote.quote($0.value))" }.joined(separator: ",")
+        let pairs = others.map { "\($0.key.asLabelInPromQL)=\(GoQuote.quote($0.value))" }.joined(separator: ",")
         let name = self[nameLabel] ?? ""
         return pairs.isEmpty ? name : "\(name){\(pairs)}"
     }
@@ -147,7 +147,7 @@ extension RegularExpression {
 }
 
 extension PromQL.Matcher {
-    var text: String { label + sign + GoQuote.quote(value) }
+    var text: String { label.asLabelInPromQL + sign + GoQuote.quote(value) }
 
     func matches(_ text: String) -> Bool {
         let isEqual = sign.hasSuffix("~") ? RegularExpression.anchored(value)?.isMatch(text) == true : text == value
@@ -161,4 +161,7 @@ extension Character {
 
 extension String {
     var isLabelName: Bool { first?.isNumber == false && allSatisfy(\.isLabelCharacter) }
+
+    /// The name of a label, with quotes if it needs them.
+    fileprivate var asLabelInPromQL: String { isLabelName ? self : GoQuote.quote(self) }
 }

@@ -7,8 +7,8 @@ import Scenarios
 struct RuleDiagnosis {
     let rules: LoadedRules
     let log: ScrapeLog
-    /// The alerts of all evaluations so far.
-    let history: [RuleEvaluator.ActiveAlert]
+    /// The alerts of each evaluation so far.
+    let evaluations: [[RuleEvaluator.ActiveAlert]]
     /// The alerts of the first evaluations; empty if the cluster wasn't healthy then.
     let initialAlerts: [RuleEvaluator.ActiveAlert]
     /// True if the scenario has a `given` block.
@@ -16,7 +16,7 @@ struct RuleDiagnosis {
 
     /// Returns the reason why the simulation can't decide an alert.
     func gap(in alert: LoadedRules.Alert) -> String? {
-        if let reason = alert.inputs.configurationGaps.first ?? alert.wrongAssumption {
+        if let reason = alert.inputs.configurationGaps.first ?? alert.wrongAssumption ?? exceededLimit(of: alert) {
             return reason
         }
         // A definite lint finding does not depend on the simulated targets.
@@ -27,6 +27,16 @@ struct RuleDiagnosis {
         return alert.inputs.simulationGaps.first ?? ofJobs.first ?? ofSite ?? unrealisticInput(of: alert)
     }
 
+    /// Up to its group's `limit`, an alert behaves as it does without one.
+    private func exceededLimit(of alert: LoadedRules.Alert) -> String? {
+        guard let limit = alert.rule.limit,
+            let count = evaluations.map({ $0.count { $0.rule == alert.number } }).max(), count > limit
+        else { return nil }
+
+        return
+            "it had \(count) series, and Prometheus drops them all above its group's limit of \(limit); raise the limit"
+    }
+
     func mismatch(of alert: LoadedRules.Alert) -> RuleInputs.Mismatch? {
         alert.inputs.mismatch(in: log.labelSets, rules.options.scraping, rules.catalog)
     }
@@ -34,7 +44,7 @@ struct RuleDiagnosis {
     /// Returns the reason why an alert may only have fired because the simulated values differ from a real site's.
     private func unrealisticInput(of alert: LoadedRules.Alert) -> String? {
         let isOwn = { (active: RuleEvaluator.ActiveAlert) in active.rule == alert.number && active.isFiring }
-        guard alert.warning == nil, history.contains(where: isOwn) else { return nil }
+        guard alert.warning == nil, evaluations.joined().contains(where: isOwn) else { return nil }
 
         let wasFiring = initialAlerts.contains(where: isOwn)
         let comparison = alert.rule.comparison
@@ -74,7 +84,7 @@ struct RuleDiagnosis {
 
         let inputs = log.labelSets.filter { metric, _ in alert.inputs.selectors.contains { $0.matches(name: metric) } }
         let matcher =
-            selector.matcher(missingFrom: history.filter { $0.rule == alert.number }.map(\.labels))
+            selector.matcher(missingFrom: evaluations.joined().filter { $0.rule == alert.number }.map(\.labels))
             ?? selector.impossibleMatcher(for: alert.rule, in: rules.file, inputs: inputs.flatMap(\.value))
         return matcher.map { "no series of \(name) has \($0.text)" }
     }

@@ -20,7 +20,7 @@ extension RuleEvaluator {
                     firing: own.filter(\.alert.isFiring).map(\.time),
                     pages: pages.filter { $0.reports(anyOf: series) }.map(\.at),
                     samples: samples.filter { $0.expression == alert.rule.comparison?.query },
-                    sampleOrigin: origin
+                    sampleOrigin: origin + group.queryOffset
                 )
             }
         }
@@ -32,6 +32,6 @@ extension RuleEvaluator {
         let times = stride(from: 0, to: group.evaluations.count, by: step).map { group.interval * (group.skipped + $0) }
         let expressions = alerts.compactMap { $0.rule.comparison?.query }.unique
         let queries = times.flatMap { time in expressions.map { ($0, time) } }
-        return (try? Promtool.evaluate(queries, rules.file, on: log, every: group.interval)) ?? []
+        return (try? Promtool.evaluate(queries, rules, on: log, every: group.interval)) ?? []
     }
 }

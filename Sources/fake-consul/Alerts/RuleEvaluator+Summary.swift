@@ -34,6 +34,7 @@ extension RuleEvaluator {
                     + "results only hold if another server evaluates these rules"
             )
         }
+        summary.assumptions += rules.loadWarning.map { [$0] } ?? []
         summary.charts = rules.options.keepsCharts ? charts().map { $0.json(countingFrom: start) } : []
 
         let diagnosis = diagnosis

@@ -19,9 +19,11 @@ final class RuleEvaluator: AlertEvaluator {
     /// A time in which a series was pending, or firing. A period that goes on ends at `Instant.latest`.
     typealias Period = (alert: ActiveAlert, time: Range<Instant>)
 
-    /// The rules with one evaluation interval.
+    /// The rules with one evaluation interval and one query offset.
     struct Group {
         let interval: Duration
+        /// The time by which each evaluation is later than promtool's, which sees the same samples without an offset.
+        let queryOffset: Duration
         let rules: Set<Int>
         /// The number of earlier evaluations, in the computed past. They only fill the rules' ranges and `for`.
         var skipped = 0
@@ -66,9 +68,11 @@ final class RuleEvaluator: AlertEvaluator {
         alertmanager = SimulatedAlertmanager(rules.options, seed: testbed.seed)
         hasSetup = !scenario.given.isEmpty
         startedHealthy = !scenario.hasFaultInSetup
-        groups = Dictionary(grouping: rules.alerts, by: \.interval).sorted { $0.key < $1.key }.map { interval, alerts in
-            let skipped = Int(rules.reactionTime.nanoseconds / interval.nanoseconds) + 1
-            return Group(interval: interval, rules: Set(alerts.map(\.number)), skipped: skipped)
+        let alertsByTiming = Dictionary(grouping: rules.alerts) { [$0.interval, $0.inputs.queryOffset] }
+        groups = alertsByTiming.sorted { $0.key.lexicographicallyPrecedes($1.key) }.map { _, alerts in
+            let (interval, offset) = (alerts[0].interval, alerts[0].inputs.queryOffset)
+            let skipped = Int(max(.zero, rules.reactionTime - offset).nanoseconds / interval.nanoseconds) + 1
+            return Group(interval: interval, queryOffset: offset, rules: Set(alerts.map(\.number)), skipped: skipped)
         }
         firstScrape = testbed.now
         knownUntil = Instant(nanoseconds: 0)
@@ -112,12 +116,12 @@ final class RuleEvaluator: AlertEvaluator {
 
     /// Returns the evaluations that a group lacks.
     private func evaluate(_ group: Group, until end: Duration) throws(FakeConsulError) -> [[ActiveAlert]] {
-        let last = Int(end.nanoseconds / group.interval.nanoseconds)
+        let last = Int((end - group.queryOffset).nanoseconds / group.interval.nanoseconds)
         let first = group.skipped + group.evaluations.count
         guard last >= first else { return [] }
 
         let times = (first...last).map { group.interval * $0 }
-        let samples = try Promtool.evaluate(times.map { ("ALERTS", $0) }, rules.file, on: log, every: group.interval)
+        let samples = try Promtool.evaluate(times.map { ("ALERTS", $0) }, rules, on: log, every: group.interval)
         let samplesByTime = Dictionary(grouping: samples, by: \.time)
         return times.map { time in
             samplesByTime[time, default: []].compactMap(alert).filter { group.rules.contains($0.rule) }
@@ -140,7 +144,7 @@ final class RuleEvaluator: AlertEvaluator {
 
     /// Returns the time of one of a group's `evaluations`.
     func time(ofEvaluation index: Int, in group: Group) -> Instant {
-        origin + group.interval * (group.skipped + index)
+        origin + group.queryOffset + group.interval * (group.skipped + index)
     }
 
     func firings(of text: String) -> [Page] {
@@ -163,7 +167,8 @@ final class RuleEvaluator: AlertEvaluator {
         guard time >= origin, let selector = selector(text) else { return [] }
 
         let all = groups.flatMap { group -> [ActiveAlert] in
-            let index = Int((time - origin).nanoseconds / group.interval.nanoseconds) - group.skipped
+            let index =
+                Int((time - origin - group.queryOffset).nanoseconds / group.interval.nanoseconds) - group.skipped
             return group.evaluations.indices.contains(index) ? group.evaluations[index] : []
         }
         return all.filter { selector.matches($0.labels) && gaps[$0.rule] == nil }
@@ -253,7 +258,7 @@ final class RuleEvaluator: AlertEvaluator {
         RuleDiagnosis(
             rules: rules,
             log: log,
-            history: history,
+            evaluations: groups.flatMap(\.evaluations),
             initialAlerts: startedHealthy ? groups.flatMap { $0.evaluations.prefix(2).joined() } : [],
             hasSetup: hasSetup
         )

@@ -10,7 +10,12 @@ struct RuleFile: Sendable {
         let name: String
         let isAlert: Bool
         let expression: String
+        /// `PromQL.unreadable` if there is a `syntaxError`.
         let query: PromQL
+        /// The reason why we can't read the expression, with its location. A newer Prometheus may accept it.
+        let syntaxError: String?
+        /// A field of the rule or its group that we don't know, with its location.
+        let unknownField: String?
         /// The condition; nil for others, such as `absent(...)`.
         let comparison: Comparison?
         /// The rule's `for`: how long the expression has to be true before the alert fires.
@@ -19,7 +24,11 @@ struct RuleFile: Sendable {
         let keepFiringFor: Duration
         /// The evaluation interval of the rule's group; nil for the global one.
         let interval: Duration?
-        /// Its own labels, whose values can be templates.
+        /// The group's `query_offset`: the age of the samples that an evaluation sees. Nil for the global one.
+        let queryOffset: Duration?
+        /// The group's `limit`: the number of series above which an evaluation fails; nil if there is none.
+        let limit: Int?
+        /// Its own labels and those of its group, whose values can be templates.
         let labels: LabelSet
         /// A label whose template contains the value of the expression.
         let labelWithValue: String?
@@ -28,6 +37,9 @@ struct RuleFile: Sendable {
         /// The location of the expression in the file.
         let line: Int
         let column: Int
+
+        /// True if the expression reads no metric, as in a dead man's switch.
+        var isConstant: Bool { syntaxError == nil && query.selectors.isEmpty }
     }
 
     /// A template such as `{{ $labels.node }} is down`.
@@ -59,7 +71,7 @@ struct RuleFile: Sendable {
         var rules: [Rule] = []
         for source in sources {
             do throws(FakeConsulError) {
-                rules += try Self.rules(of: source)
+                rules += try Self.rules(of: source, in: name)
             } catch {
                 throw FakeConsulError("\(name):\(source.document.locate(error))")
             }
@@ -69,22 +81,23 @@ struct RuleFile: Sendable {
         content = Self.merged(sources.map(\.content))
     }
 
-    private static func rules(of source: RuleSource) throws(FakeConsulError) -> [Rule] {
+    private static func rules(of source: RuleSource, in file: String) throws(FakeConsulError) -> [Rule] {
         guard case .object = source.content else {
             throw FakeConsulError("a rule file must start with groups:", field: source.path)
         }
 
         let prefix = source.path.isEmpty ? "" : source.path + "."
         var rules: [Rule] = []
-        for (group, members) in try Root(source.content, at: source.path).groups.enumerated() {
-            for (number, definition) in members.rules.enumerated() {
+        for (number, group) in try Root(source.content.withoutUnknownFields, at: source.path).groups.enumerated() {
+            let written = source.content.items("groups")[number]
+            let path = "\(prefix)groups[\(number)]."
+            for (index, definition) in group.rules.enumerated() {
+                let rulePath = path + "rules[\(index)]."
+                let unknownFields =
+                    written.unknownFields.map { path + $0 }
+                    + written.items("rules")[index].unknownFields.map { rulePath + $0 }
                 rules.append(
-                    try Rule(
-                        definition,
-                        every: members.interval,
-                        at: "\(prefix)groups[\(group)].rules[\(number)].",
-                        in: source.document
-                    )
+                    try Rule(definition, of: group, at: rulePath, in: source.document, of: file, unknownFields.first)
                 )
             }
         }
@@ -112,37 +125,71 @@ struct RuleFile: Sendable {
     /// The label that identifies a rule, because several alerts can share a name.
     static let ruleIDLabel = "fake_consul_rule"
 
-    /// The same file in JSON, which is YAML too, with the number of each alert as a label.
-    var forPromtool: JSONValue {
-        var number = -1
+    /// The file in JSON, which is YAML too, without the settings that only Thanos and Mimir know.
+    var asWritten: JSONValue {
+        content.replacing("groups") { $0.keepingMembers { !Group.fieldsWithoutEffect.contains($0) } }
+    }
+
+    /// Returns a file with some of the rules, in which each alert has its number as a label. Its groups lack the
+    /// settings that we apply ourselves, so it doesn't matter whether promtool knows them.
+    func excerpt(of numbers: Set<Int>, rewritingExpressions rewrite: (String) -> String = { $0 }) -> JSONValue {
+        var next = 0
         return content.replacing("groups") { group in
-            // Only Thanos and Mimir know these settings.
-            let settings = group.members.filter { !["partial_response_strategy", "source_tenants"].contains($0.name) }
-            return JSONValue.object(settings).replacing("rules") { rule in
-                number += 1
-                let expression = JSONValue.string(Promtool.withOpenRanges(rule.text("expr")))
-                let members = rule.members.map { (name: $0.name, value: $0.name == "expr" ? expression : $0.value) }
+            var kept: [JSONValue] = []
+            for definition in group.items("rules") {
+                defer { next += 1 }
+                guard numbers.contains(next) else { continue }
+
+                let rule = rules[next]
+                var labels = rule.labels
                 // On a recorded metric, the label would change which series an operator matches.
-                guard rule["record"] == nil else { return .object(members) }
-                var labels = members.first { $0.name == "labels" }?.value.members ?? []
-                labels.append((Self.ruleIDLabel, .string("\(number)")))
-                return .object(members.filter { $0.name != "labels" } + [("labels", .object(labels))])
+                labels[Self.ruleIDLabel] = rule.isAlert ? "\(next)" : nil
+                let pairs = labels.sorted { $0.key < $1.key }.map { (name: $0.key, value: JSONValue.string($0.value)) }
+                kept.append(
+                    definition.with("expr", .string(rewrite(rule.expression))).with("labels", .object(pairs))
+                )
             }
+            return group.keepingMembers { $0 == "name" || $0 == "interval" }.with("rules", .array(kept))
         }
     }
 }
 
 extension JSONValue {
+    /// The fields of groups and rules that we obey, or that have no effect.
+    private static let knownFields = (Group.codecs[0].members + RuleDefinition.codecs[0].members).map(\.name)
+
+    /// The fields of a group or a rule that another evaluator, such as vmalert, may know. A field that is only
+    /// misspelled or misplaced is not among them, so that it gets an error.
+    fileprivate var unknownFields: [String] {
+        members.map(\.name).filter {
+            !Self.knownFields.contains($0) && SpellingSuggestion.hint(for: $0, among: Self.knownFields) == nil
+        }
+    }
+
+    /// A rule file without the unknown fields of its groups and rules.
+    fileprivate var withoutUnknownFields: JSONValue {
+        let strip = { (item: JSONValue) in item.keepingMembers { !item.unknownFields.contains($0) } }
+        return replacing("groups") { strip($0).replacing("rules", strip) }
+    }
+
+    /// Returns the elements of a list. As in `Field.list`, a single object stands for a list of one.
+    fileprivate func items(_ name: String) -> [JSONValue] {
+        guard let value = self[name], case .object = value else { return list(name) }
+        return [value]
+    }
+
+    fileprivate func keepingMembers(_ isKept: (String) -> Bool) -> JSONValue {
+        guard case .object(let members) = self else { return self }
+        return .object(members.filter { isKept($0.name) })
+    }
+
+    /// Changes each of the `items` of a member.
     fileprivate func replacing(_ name: String, _ change: (JSONValue) -> JSONValue) -> JSONValue {
-        .object(
-            members.map { member in
-                guard member.name == name else { return member }
-                if case .object = member.value {
-                    return (name, change(member.value))
-                }
-                return (name, .array(member.value.elements.map(change)))
-            }
-        )
+        switch self[name] {
+        case .object(let members): with(name, change(.object(members)))
+        case .array(let elements): with(name, .array(elements.map(change)))
+        default: self
+        }
     }
 }
 
@@ -152,12 +199,19 @@ extension RuleFile.Rule {
         template.contains("$value") && !template.contains("if ")
     }
 
+    /// - Parameter unknownField: the path of that field in the document.
     fileprivate init(
         _ definition: RuleDefinition,
-        every interval: Duration,
+        of group: Group,
         at rule: String,
-        in document: LocatedDocument
+        in document: LocatedDocument,
+        of file: String,
+        _ unknownField: String?
     ) throws(FakeConsulError) {
+        func describe(_ problem: String, at path: String) -> String {
+            "\(file):\(document.locate(FakeConsulError(problem, field: path)))"
+        }
+
         let path = rule + "expr"
         let location = document.locate(FakeConsulError("", field: path))
         isAlert = definition.record.isEmpty
@@ -165,11 +219,14 @@ extension RuleFile.Rule {
         expression = definition.expression
         forDuration = definition.forDuration
         keepFiringFor = definition.keepFiringFor
-        self.interval = interval > .zero ? max(interval, Scraping.limits.lowerBound) : nil
+        interval = group.interval > .zero ? max(group.interval, Scraping.limits.lowerBound) : nil
+        queryOffset = group.queryOffset
+        limit = group.limit > 0 ? group.limit : nil
+        self.unknownField = unknownField.map { describe("this field is not simulated; test a file without it", at: $0) }
         line = location.line
         column = location.column
-        labels = LabelSet(definition.labels.members.map { ($0.name, $0.value.text) }) { $1 }
-        labelWithValue = definition.labels.members.first { Self.printsValue($0.value.text) }?.name
+        labels = LabelSet((group.labels.members + definition.labels.members).map { ($0.name, $0.value.text) }) { $1 }
+        labelWithValue = labels.filter { Self.printsValue($0.value) }.keys.min()
         templates = [("labels", definition.labels), ("annotations", definition.annotations)].flatMap { kind, texts in
             texts.members.map { name, text in
                 let location = document.locate(FakeConsulError("", field: "\(rule)\(kind).\(name)"))
@@ -185,15 +242,15 @@ extension RuleFile.Rule {
             throw FakeConsulError("must be a PromQL expression", field: path)
         }
 
-        do throws(PromQLError) {
-            query = try PromQL(definition.expression)
-        } catch {
-            let before = String(
-                decoding: definition.expression.utf8.prefix(error.offset).suffix(24),
-                as: UTF8.self
-            )
+        switch Result(catching: { () throws(PromQLError) in try PromQL(definition.expression) }) {
+        case .success(let parsed):
+            query = parsed
+            syntaxError = nil
+        case .failure(let error):
+            let before = String(decoding: definition.expression.utf8.prefix(error.offset).suffix(24), as: UTF8.self)
             let location = error.offset == 0 ? "at the start" : "after \(GoQuote.quote(before))"
-            throw FakeConsulError("\(error.reason), \(location)", field: path)
+            query = .unreadable
+            syntaxError = describe("\(error.reason), \(location)", at: path)
         }
 
         comparison = Comparison(in: expression, query)
@@ -211,7 +268,10 @@ extension RuleFile.Template {
             let action = "{" + (action.split(separator: "}}", omittingEmptySubsequences: false).first ?? "")
             for start in starts {
                 for rest in action.split(separator: start, omittingEmptySubsequences: false).dropFirst() {
-                    names.append(String(rest.prefix { $0.isLetter || $0.isNumber || $0 == "_" }))
+                    let isQuoted = start.hasSuffix("\"")
+                    names.append(
+                        String(rest.prefix { isQuoted ? $0 != "\"" : $0.isLetter || $0.isNumber || $0 == "_" })
+                    )
                 }
             }
         }
@@ -238,6 +298,12 @@ private struct Root: CodecRepresentable {
 private struct Group: CodecRepresentable {
     let rules: [RuleDefinition]
     let interval: Duration
+    let queryOffset: Duration?
+    let limit: Int
+    let labels: JSONValue
+
+    /// The settings of Thanos and Mimir that say where the samples are. We assume that the rules get them.
+    static let fieldsWithoutEffect = ["partial_response_strategy", "source_tenants"]
 
     static let codecs = [
         Codec(
@@ -246,13 +312,14 @@ private struct Group: CodecRepresentable {
             Field.list("rules", upTo: 10_000, "The rules."),
             .value("name", "The group's name."),
             .time("interval"),
-            .setting("limit"),
-            .setting("query_offset"),
-            .setting("labels"),
-            .setting("partial_response_strategy"),
-            .setting("source_tenants"),
-            // The other settings matter to Prometheus only.
-            make: { rules, _, interval, _, _, _, _, _ in Group(rules: rules, interval: interval) }
+            .optional(.time("query_offset")),
+            .integer("limit", in: 0...Int.max, else: 0, "The maximum number of series of each rule."),
+            .texts("labels"),
+            .setting(fieldsWithoutEffect[0]),
+            .setting(fieldsWithoutEffect[1]),
+            make: { rules, _, interval, queryOffset, limit, labels, _, _ in
+                Group(rules: rules, interval: interval, queryOffset: queryOffset, limit: limit, labels: labels)
+            }
         )
     ]
 }

@@ -19,21 +19,26 @@ struct RuleInputs: Sendable {
     /// The selectors that can match metrics from Consul, its exporter, or a scrape of either.
     let selectors: [PromQL.VectorSelector]
     let jobs: [Scraping.Job]
+    /// The recording rules and the other alerts that the rule reads.
+    let sources: [RuleFile.Rule]
     /// The other metrics.
     let foreignMetrics: [String]
     /// The longest time from a change in the cluster until the rule's state no longer depends on the time before it.
     let reactionTime: Duration
+    /// The age of the samples that an evaluation of the rule sees.
+    let queryOffset: Duration
     /// The past that must have samples, because the rule reads it through a range or an offset.
     let history: Duration
     /// True if the rule counts series or their changes, and doesn't turn the result into a ratio.
     let isCount: Bool
-    /// The settings of Prometheus that matter to the rule, but are not simulated.
+    /// The settings that matter to the rule but are not simulated, and the expressions that we can't read.
     let configurationGaps: [String]
     /// Further reasons why a simulation can't show when the rule fires.
     private(set) var simulationGaps: [String] = []
 
     var concernsConsul: Bool {
         !selectors.isEmpty || foreignMetrics.isEmpty || foreignMetrics.contains { $0.lowercased().contains("consul") }
+            || sources.contains { $0.syntaxError != nil }
     }
 
     init(of rule: RuleFile.Rule, in file: RuleFile, _ scraping: Scraping) {
@@ -61,13 +66,18 @@ struct RuleInputs: Sendable {
         let names = Set(own.flatMap { scraping.jobs(for: $0) }.map(\.name))
         let recordedLookback = rules.dropFirst().map { $0.query.lookback + $0.forDuration }.max() ?? .zero
         selectors = own
+        sources = Array(rules.dropFirst())
+        queryOffset = rule.queryOffset ?? scraping.ruleQueryOffset
         jobs = scraping.jobs.filter { names.contains($0.name) }
         foreignMetrics = foreign.sorted()
         history = rule.query.lookback + recordedLookback
-        reactionTime = history + rule.forDuration + rule.keepFiringFor
+        reactionTime = queryOffset + history + rule.forDuration + rule.keepFiringFor
         let functions = Set(rules.flatMap(\.query.functions))
         isCount = !functions.isDisjoint(with: ["sum", "count", "changes"]) && !functions.contains("/")
-        configurationGaps = scraping.gaps + jobs.flatMap(\.gaps)
+        let unreadable = rules.compactMap { rule in
+            rule.syntaxError.map { "fake-consul can't read the expression of \(rule.name): \($0)" }
+        }
+        configurationGaps = rules.compactMap(\.unknownField) + unreadable + scraping.gaps + jobs.flatMap(\.gaps)
         simulationGaps = gaps(in: rules, scraping)
     }
 
@@ -124,9 +134,16 @@ struct RuleInputs: Sendable {
         for rule in rules.dropFirst() where (rule.interval ?? .zero) > Scraping.limits.upperBound {
             gaps.append("\(rule.name) goes stale between two evaluations; record it at least every 5m")
         }
+        for rule in sources where (rule.queryOffset ?? scraping.ruleQueryOffset) > queryOffset {
+            gaps.append("the samples of \(rule.name) come late; give both rules the same query_offset")
+        }
+        for rule in sources where rule.limit != nil {
+            gaps.append("the limit of \(rule.name) is not simulated; test a file without it")
+        }
         if reactionTime + (rules[0].interval ?? .zero) > LoadedRules.maxPeriod {
             let limit = brief(LoadedRules.maxPeriod)
-            gaps.append("its range and its `for` add up to more than \(limit)")
+            let offset = queryOffset > .zero ? ", its query_offset" : ""
+            gaps.append("its range\(offset) and its `for` add up to more than \(limit)")
         }
         return gaps
     }

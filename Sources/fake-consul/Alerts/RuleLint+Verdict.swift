@@ -18,8 +18,7 @@ extension RuleLint {
         return file.rules.compactMap { rule -> Check? in
             let warnings = lint.check(rule)
             let inputs = RuleInputs(of: rule, in: all, scraping)
-            let isConstant = rule.query.selectors.isEmpty
-            guard inputs.concernsConsul && !isConstant || !warnings.isEmpty else { return nil }
+            guard inputs.concernsConsul && !rule.isConstant || !warnings.isEmpty else { return nil }
 
             let verdict = Verdict(
                 violation: warnings.first?.text,

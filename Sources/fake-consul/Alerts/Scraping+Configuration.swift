@@ -26,7 +26,8 @@ extension Scraping {
     private static let scrapeKeys = [
         "scrape_interval", "scrape_timeout", "scrape_protocols", "scrape_failure_log_file", "keep_dropped_targets",
     ]
-    private static let globalKeys = scrapeKeys + ["evaluation_interval", "external_labels", "query_log_file"]
+    private static let globalKeys =
+        scrapeKeys + ["evaluation_interval", "rule_query_offset", "external_labels", "query_log_file"]
     private static let jobKeys = [
         "job_name", "metrics_path", "params", "honor_labels", "honor_timestamps", "track_timestamps_staleness",
         "enable_compression", "fallback_scrape_protocol", "static_configs", "file_sd_configs", "consul_sd_configs",
@@ -63,6 +64,10 @@ extension Scraping {
         jobs = []
         assumesNames = false
         evaluationInterval = try Self.interval("evaluation_interval", in: global, "global") ?? .seconds(60)
+        guard let offset = PromQLToken.duration(global["rule_query_offset"]?.text ?? "0") else {
+            throw FakeConsulError("must be a duration such as 1m", field: "global.rule_query_offset")
+        }
+        ruleQueryOffset = offset
         externalLabels = try Self.labels(global["external_labels"], at: "global.external_labels")
         var ignored = Self.keys(of: file, besides: Self.rootKeys) + Self.keys(of: global, besides: Self.globalKeys)
         alertRelabeling = try Self.rules("alert_relabel_configs", in: file["alerting"] ?? .null, "alerting", &ignored)

@@ -81,6 +81,8 @@ struct Scraping: Sendable {
     var assumesNames = false
     /// The time between two evaluations of the rules, unless their group has its own.
     var evaluationInterval = Duration.seconds(15)
+    /// The age of the samples that the rules see, unless their group has its own `query_offset`.
+    var ruleQueryOffset = Duration.zero
     var externalLabels: LabelSet = [:]
     var alertRelabeling: [RelabelRule] = []
     /// The settings without which Prometheus sends no alert, if its configuration lacks them.

@@ -32,7 +32,7 @@ extension Subcommand {
         }
 
         var verdict = RuleLint.verdict(of: checks)
-        let rejections = rejections(of: files)
+        let rejections = try rejections(of: files)
         lines += rejections
         if verdict.isPass, !rejections.isEmpty {
             // The user's Prometheus may be newer than this promtool.
@@ -43,13 +43,26 @@ extension Subcommand {
         try finish(with: verdict, call, scraping)
     }
 
-    private static func rejections(of files: [RuleFile]) -> [String] {
-        do {
-            return try files.compactMap { file in try Promtool.rejection(of: file).map { "\(file.name): \($0)" } }
-        } catch {
-            Terminal.printError("Could not run promtool, so functions, types and template syntax were not checked.")
+    /// Returns the reasons why promtool rejects files. Throws for a syntax error, unless promtool accepts that rule.
+    private static func rejections(of files: [RuleFile]) throws -> [String] {
+        let results = try? files.map { try Promtool.rejection(of: $0.asWritten) }
+        for (index, file) in files.enumerated() {
+            for rule in file.rules where rule.unknownField == nil {
+                guard let error = rule.syntaxError, results == nil || results?[index]?.concerns(rule) == true else {
+                    continue
+                }
+                throw FakeConsulError(error)
+            }
+        }
+
+        guard let results else {
+            Terminal.printError(
+                "Could not run promtool, so functions, types and template syntax were not checked. "
+                    + "It comes with Prometheus."
+            )
             return []
         }
+        return zip(files, results).compactMap { file, rejection in rejection.map { "\(file.name): \($0.reason)" } }
     }
 
     /// Returns the rules that a scenario names, with the settings of its block `prometheus` and of the flags.

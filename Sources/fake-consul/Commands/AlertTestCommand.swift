@@ -62,7 +62,7 @@ struct AlertTestCommand {
                 skipping: skipped,
                 isDescribed: !isOfRuleFiles
             )
-            try check(skipped, "skip", among: rules.file.alerts.map(\.name))
+            try check(skipped, "skip", among: rules.file.rules.map(\.name))
             guard !rules.alerts.isEmpty else {
                 let advice = "If the job that scrapes Consul has another name, pass -job or -prometheus"
                 throw CommandError(
@@ -195,9 +195,10 @@ struct AlertTestCommand {
         let untested = (test.alertNames ?? []).filter {
             test.note(about: $0)?.hasPrefix(RuleEvaluator.untestable) == true
         }
-        if !untested.isEmpty {
+        let obstacles = rules.withUnknownFields.isEmpty ? untested : rules.withUnknownFields.map(\.name).unique
+        if !obstacles.isEmpty, rules.alerts.contains(where: { !obstacles.contains($0.rule.name) }) {
             advice.append(
-                "To test the other alerts alone, add -skip " + ShellCommand.quoted(untested.joined(separator: ","))
+                "To test the other alerts alone, add -skip " + ShellCommand.quoted(obstacles.joined(separator: ","))
             )
         }
         if !rules.others.isEmpty {

@@ -66,6 +66,21 @@ struct AlertTestCommandTests {
         expect(outcome.errors, contains: cure)
     }
 
+    /// No version of promtool accepts these rules of another team.
+    @Test(arguments: [
+        "{alert: Other, expr: x default 0}", "{record: Other, expr: 'abs(x, x)'}",
+    ])
+    func rejectedRule_isAnError_untilItIsSkipped(rule: String) async throws {
+        let rules = Self.down + ", " + rule
+        let rejected = try await run("a.yml", rules: rules)
+        expectEqual(rejected.verdict, .error, "\(rejected)")
+        expect(rejected.errors, contains: "install that version's promtool, or run alerts test with -skip Other")
+
+        let skipped = try await run("a.yml -only election -seed 1 -skip Other", rules: rules)
+        expectEqual(skipped.verdict, .passed, "\(skipped)")
+        expect(skipped.output, contains: "a Prometheus of promtool's version would not load a.yml")
+    }
+
     @Test func missingPromtool_andBrokenFile_areErrors() async throws {
         for (outcome, cure) in [
             (try await run("a.yml", environment: ["PATH": folder.path]), "apt-get install prometheus"),

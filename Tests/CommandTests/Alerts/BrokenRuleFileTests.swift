@@ -11,14 +11,13 @@ import Testing
 struct BrokenRuleFileTests {
     @Test(arguments: mistakes)
     func mistake_isExplained(_ file: String, _ explanation: String) {
-        let error = #expect(throws: FakeConsulError.self) {
-            try RuleFile(parsing: Array(file.utf8), name: "a.yml")
+        let reason: String?
+        do {
+            reason = try RuleFile(parsing: Array(file.utf8), name: "a.yml").rules.first?.syntaxError
+        } catch {
+            reason = error.reason
         }
-        expectEqual(
-            error?.reason.hasPrefix("a.yml:" + explanation),
-            true,
-            "\(file): \(error?.reason ?? "")"
-        )
+        expect(reason ?? "", hasPrefix: "a.yml:" + explanation)
     }
 
     private static let mistakes = table.split(separator: "\n").map { line in
@@ -56,6 +55,8 @@ struct BrokenRuleFileTests {
         groups:\n- {name: a, rules: [x]} ⇒ 2:21: rules: must be an object, not "x"
         groups:\n- {name: a, rule: []} ⇒ 2:19: rule: unknown field; did you mean rules?
         groups:\n- {name: a, intervall: 1m, rules: []} ⇒ 2:24: intervall: unknown field; did you mean interval?
+        groups:\n- {name: a, query_offset: 5, rules: []} ⇒ 2:27: query_offset: must be a duration such as 5m
+        groups:\n- {name: a, for: 5m, rules: []} ⇒ 2:18: for: unknown field
         groups:\n- name: a\n  name: b ⇒ 3:3: duplicate key name
         RULE expr: x ⇒ 4:5: rules: needs alert or record
         RULE alert: A ⇒ 4:5: expr: must be a PromQL expression
@@ -98,18 +99,18 @@ struct BrokenRuleFileTests {
         EXPR x{a=b} ⇒ 5:5: expr: expected a quoted string, not b, after "x{a="
         EXPR x{a="b" ⇒ 5:5: expr: expected a comma or }, not the end, after "x{a=\"b\""
         EXPR x{a="b" b="c"} ⇒ 5:5: expr: expected a comma or }, not b, after "x{a=\"b\" "
-        EXPR x{"a"="b"} ⇒ 5:5: expr: expected a label, not "a", after "x{"
+        EXPR x{"a" "b"} ⇒ 5:5: expr: expected =, !=, =~ or !~, not "b", after "x{\"a\" "
         EXPR x{a=="b"} ⇒ 5:5: expr: expected =, !=, =~ or !~, not ==, after "x{a"
         EXPR x{a="b} ⇒ 5:5: expr: unterminated string, after "x{a="
         EXPR x{a="\d"} ⇒ 5:5: expr: "\d" has an unknown escape, after "x{a="
         EXPR x[5m ⇒ 5:5: expr: expected ], not the end, after "x[5m"
-        EXPR x[5] ⇒ 5:5: expr: expected a duration such as 5m, not 5, after "x["
+        EXPR x[5 * y] ⇒ 5:5: expr: expected a duration such as 5m, not 5, after "x["
         EXPR x[] ⇒ 5:5: expr: expected a duration such as 5m, not ], after "x["
         EXPR x[m] ⇒ 5:5: expr: expected a duration such as 5m, not m, after "x["
-        EXPR rate(x[5 minutes]) ⇒ 5:5: expr: expected a duration such as 5m, not 5, after "rate(x["
+        EXPR rate(x[5 minutes]) ⇒ 5:5: expr: expected ], not minutes, after "rate(x[5 "
         EXPR rate(x[5minutes]) > 0 ⇒ 5:5: expr: 5minutes is neither a number nor a duration, after "rate(x["
         EXPR x offset ⇒ 5:5: expr: expected a duration such as 5m, not the end, after "x offset"
-        EXPR x offset 5 ⇒ 5:5: expr: expected a duration such as 5m, not 5, after "x offset "
+        EXPR x offset 1e99 ⇒ 5:5: expr: expected a duration such as 5m, not 1e99, after "x offset "
         EXPR sum by (a b) (x) ⇒ 5:5: expr: expected a comma or ), not b, after "sum by (a "
         EXPR sum by a (x) ⇒ 5:5: expr: expected (, not a, after "sum by "
         EXPR sum by (a (x) ⇒ 5:5: expr: expected a comma or ), not (, after "sum by (a "

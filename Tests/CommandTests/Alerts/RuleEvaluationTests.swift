@@ -52,6 +52,11 @@ struct RuleEvaluationTests {
         }
     }
 
+    @Test func quotedLabelNames_ofPromtool3_areRead() throws {
+        let samples = try Promtool.read("expr: \"ALERTS\", time: 1s,\n got: {\"a.b=\"=\"c\", d=\"e\"} 1E+00")
+        expectEqual(samples.first?.labels.map(\.name), ["a.b=", "d"])
+    }
+
     @Test func series_end_whenTheAgentIsDown() throws {
         let testbed = try EmbeddedTestbed(
             simulation: ["servers": "1", "clients": "1"],
@@ -110,7 +115,7 @@ struct RuleEvaluationTests {
 
     @Test func alertsWithOneName_areKeptApart() throws {
         let file = try Self.rules(("A", "x > 1", "0s"), ("A", "y > 1", "0s"))
-        let last = file.forPromtool["groups"]?.elements.first?["rules"]?.elements.last
+        let last = file.excerpt(of: [0, 1])["groups"]?.elements.first?["rules"]?.elements.last
         expectEqual(last?["labels"]?["fake_consul_rule"]?.text, "1")
     }
 

@@ -60,7 +60,7 @@ struct RuleSourceTests {
             ["A 14:7", "B 26:9", "C 32:5"]
         )
         expectEqual(
-            file.forPromtool.list("groups").map { $0.text("name") },
+            file.asWritten.list("groups").map { $0.text("name") },
             ["1/consul", "2/consul", "3/consul"]
         )
     }

@@ -12,6 +12,12 @@ extension AlertTestCommandTests {
     private static let critical = #"{alert: Node, expr: 'consul_health_node_status{status="critical"} == 1'}"#
     private static let page = "{alert: Page, expr: sum(up) < 1, labels: {severity: critical}}"
     private static let sixHours = "{alert: Slow, expr: 'avg_over_time(up[6h]) < 0.5'}"
+    /// Prometheus accepts this expression, but it is nested too deeply for us.
+    private static let unreadable = String(repeating: "(", count: 70) + "x" + String(repeating: ")", count: 70)
+    private static let unreadableAlert = down + ", {alert: Deep, expr: \(unreadable) > 0}"
+    private static let readerOfUnreadable =
+        down + ", {record: deep, expr: \(unreadable)}, {alert: Reader, expr: deep > other}"
+    private static let unknownField = down + ", {alert: Other, expr: x > 0, debug: true}"
 
     @Test(
         arguments: [
@@ -46,6 +52,11 @@ extension AlertTestCommandTests {
             // Gaps
             ("-only election -seed 1", down + ", " + sixHours, .inconclusive, "add -skip Slow"),
             ("-only election -seed 1 -skip Slow", down + ", " + sixHours, .passed, "no page"),
+            ("-only election -seed 1", unreadableAlert, .inconclusive, "add -skip Deep"),
+            ("-only election -seed 1 -skip Deep", unreadableAlert, .passed, "no page"),
+            ("-only election -seed 1", readerOfUnreadable, .inconclusive, "can't read the expression of deep"),
+            ("-only dead-server -seed 1", unknownField, .inconclusive, "add -skip Other\n"),
+            ("-only dead-server -seed 1 -skip Other", unknownField, .passed, "would not load"),
             ("-only dead-client -seed 1", critical, .inconclusive, "-exporter=true or =false"),
             ("-only dead-client -seed 1 -exporter=false", critical, .failed, "comes from consul_exporter"),
             (
@@ -216,6 +227,7 @@ extension AlertTestCommandTests {
                     + ", global: {external_labels: {env: '${ENV}'}}",
                 "warning", .inconclusive, "write its value"
             ),
+            ("global: {rule_query_offset: 5m}", "warning", .failed, "late: Down"),
             ("rule_files: [a.yml]", "warning", .passed, "has no alerting.alertmanagers"),
             ("alerting: {alertmanagers: [{}]}", "warning", .passed, "has no rule_files"),
             ("global: {scrape_timeout: 2m}", "warning", .error, "scrape_timeout: must not exceed"),
