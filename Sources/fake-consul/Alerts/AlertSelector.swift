@@ -19,8 +19,8 @@ struct AlertSelector {
             throw FakeConsulError("expected labels as in PromQL, such as {node='c2'}, not \(labels)")
         }
         matchers = selector.matchers
-        for matcher in matchers where matcher.sign.hasSuffix("~") && RegularExpression.anchored(matcher.value) == nil {
-            throw FakeConsulError("invalid regular expression in \(matcher.text)")
+        for matcher in matchers {
+            try matcher.checkRegularExpression()
         }
     }
 
@@ -69,6 +69,49 @@ struct AlertSelector {
             }
             return !isSet && matcher.label != "alertname" && !matcher.matches("")
                 && !inputs.contains { matcher.matches($0[matcher.label] ?? "") }
+        }
+    }
+}
+
+extension PromQL.Matcher {
+    init(label: String, oneOf values: [String]) {
+        let patterns = values.map { $0.map { #"\.+*?()|[]{}^$"#.contains($0) ? "\\\($0)" : "\($0)" }.joined() }
+        self.init(label: label, sign: "=~", value: patterns.joined(separator: "|"))
+    }
+
+    /// Parses an entry of a route's `matchers` in Alertmanager: `page=true`, or `{page="true", team=~"db|infra"}`.
+    static func ofRoute(_ text: String) throws(FakeConsulError) -> [Self] {
+        let list = text.trimmingASCIISpaces()
+        var matchers: [Self] = []
+        if case .selector(let selector)? = try? PromQL(list.hasPrefix("{") ? list : "{\(list)}").kind {
+            matchers = selector.metric == nil ? selector.matchers : []
+        } else if let matcher = Self(unquoted: list) {
+            matchers = [matcher]
+        }
+
+        guard !matchers.isEmpty else {
+            throw FakeConsulError("expected a label matcher such as page=true, not \(GoQuote.quote(text))")
+        }
+        for matcher in matchers {
+            try matcher.checkRegularExpression()
+        }
+        return matchers
+    }
+
+    /// Parses a single matcher whose value has no quotes, because a shell removes them.
+    private init?(unquoted text: String) {
+        let label = text.prefix { !"=!".contains($0) }
+        let rest = text[label.endIndex...]
+        guard let sign = Self.signs.first(where: rest.hasPrefix) else { return nil }
+
+        let value = String(rest.dropFirst(sign.count)).trimmingASCIISpaces()
+        self.init(label: String(label).trimmingASCIISpaces(), sign: sign, value: value)
+        guard self.label.isLabelName, !value.contains(where: "\"',=".contains) else { return nil }
+    }
+
+    fileprivate func checkRegularExpression() throws(FakeConsulError) {
+        if sign.hasSuffix("~"), RegularExpression.anchored(value) == nil {
+            throw FakeConsulError("invalid regular expression in \(text)")
         }
     }
 }

@@ -16,7 +16,20 @@ struct LoadedRules: Sendable {
         var groupWait = Duration.zero
         /// The severities that page; empty for all.
         var severities: [String] = []
+        /// The further matchers that an alert must meet to page.
+        var otherPageMatchers: [PromQL.Matcher] = []
         var keepsCharts = false
+
+        /// All matchers that an alert must meet to page.
+        var pageMatchers: [PromQL.Matcher] {
+            (severities.isEmpty ? [] : [PromQL.Matcher(label: "severity", oneOf: severities)]) + otherPageMatchers
+        }
+
+        /// Selects at least the rules whose alerts can page.
+        var pagingSelector: String {
+            let matchers = pageMatchers.filter { !scraping.changesAlerts(label: $0.label) }
+            return matchers.isEmpty ? "" : "{\(matchers.map(\.text).joined(separator: ","))}"
+        }
 
         init(_ scraping: Scraping = Scraping()) {
             self.scraping = scraping
@@ -111,6 +124,9 @@ struct LoadedRules: Sendable {
         evaluatedFile = file.excerpt(of: evaluated, rewritingExpressions: Promtool.withOpenRanges).json
         loadWarning = try Self.requireAcceptance(of: required, in: file, testing: alerts)
         try checkSeverities()
+        if !alerts.isEmpty {
+            try check(options.pagingSelector)
+        }
     }
 
     /// Throws if promtool rejects one of these rules. Returns a warning if it only rejects other parts of the file.
@@ -139,13 +155,15 @@ struct LoadedRules: Sendable {
 
     private func checkSeverities() throws(FakeConsulError) {
         let known = alerts.compactMap { $0.rule.labels["severity"] }.unique
-        guard !alerts.isEmpty, !options.scraping.setsSeverities, !known.contains(where: { $0.contains("{{") }),
+        guard !alerts.isEmpty, !options.scraping.changesAlerts(label: "severity"),
+            !known.contains(where: { $0.contains("{{") }),
             let unknown = options.severities.first(where: { !known.contains($0) })
         else { return }
 
         let list = known.isEmpty ? "none has that label" : "the severities are " + known.joined(separator: ", ")
         throw FakeConsulError(
-            "\(file.name) has no alert under test with the severity \(GoQuote.quote(unknown)); \(list)"
+            "\(file.name) has no alert under test with the severity \(GoQuote.quote(unknown)); \(list). "
+                + "To select the pages by another label, use -page-if or page_if"
         )
     }
 

@@ -85,6 +85,15 @@ struct RelabelRule: Sendable {
         return result.filter { !$0.value.isEmpty && $0.key.isLabelName }
     }
 
+    func canChange(_ label: String) -> Bool {
+        switch action {
+        case .keep, .drop, .keepequal, .dropequal: false
+        case .labelkeep, .labeldrop: regex.isMatch(label) == (action == .labeldrop)
+        case .replace, .lowercase, .uppercase: target == label || target.contains("$")
+        case .labelmap: true
+        }
+    }
+
     /// Replaces `$1`, `${1}` and `$name`. As in Go, `$1_a` refers to the group `1_a`.
     private func expand(_ template: String, _ groups: [String]) -> String {
         var result = ""

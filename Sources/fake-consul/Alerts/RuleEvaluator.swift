@@ -207,7 +207,7 @@ final class RuleEvaluator: AlertEvaluator {
 
     // MARK: Pages
 
-    var pagingSelector: String { alertmanager.pagingSelector }
+    var pagingSelector: String { rules.options.pagingSelector }
 
     func pagingAlerts(firing: Bool, at time: Instant) -> [String] {
         active("", at: time).filter { $0.isFiring == firing && alertmanager.canPage($0) }.map(\.text)

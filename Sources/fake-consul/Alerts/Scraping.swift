@@ -168,10 +168,9 @@ struct TargetAddress {
 // MARK: Sending alerts
 
 extension Scraping {
-    /// True if an alert can get another severity than its rule has.
-    var setsSeverities: Bool {
-        externalLabels["severity"] != nil
-            || alertRelabeling.contains { $0.target == "severity" || $0.action == .labelmap }
+    /// Returns true if Alertmanager can get another value of a label than the alert has in Prometheus.
+    func changesAlerts(label: String) -> Bool {
+        externalLabels[label] != nil || alertRelabeling.contains { $0.canChange(label) }
     }
 
     /// Returns nil if Prometheus drops the alert.

@@ -7,7 +7,9 @@ import Scenarios
 struct SimulatedAlertmanager {
     typealias Period = RuleEvaluator.Period
 
-    private let options: LoadedRules.Options
+    /// The matchers that an alert must meet to page.
+    private let matchers: [PromQL.Matcher]
+    private let groupWait: Duration
     /// If an alert resolves at the very moment of a message, it is chance which of the two comes first.
     private let isFirstToSend: Bool
 
@@ -15,20 +17,17 @@ struct SimulatedAlertmanager {
     private static let repeatInterval = Duration.seconds(4 * 3600)
 
     init(_ options: LoadedRules.Options, seed: UInt64) {
-        self.options = options
+        matchers = options.pageMatchers
+        groupWait = options.groupWait
         isFirstToSend = seed % 2 == 0
     }
 
-    /// Selects at least the rules whose alerts can page.
-    var pagingSelector: String {
-        let names = options.severities.map { $0.flatMap { $0.isLetter || $0.isNumber ? "\($0)" : "." } }
-        return names.isEmpty || options.scraping.setsSeverities
-            ? "" : "{severity=~'\(names.map { String($0) }.joined(separator: "|"))'}"
+    func canPage(_ alert: RuleEvaluator.ActiveAlert) -> Bool {
+        alert.sentLabels.map { unmetMatcher(for: $0) == nil } ?? false
     }
 
-    func canPage(_ alert: RuleEvaluator.ActiveAlert) -> Bool {
-        guard let labels = alert.sentLabels else { return false }
-        return options.severities.isEmpty || options.severities.contains(labels["severity"] ?? "")
+    private func unmetMatcher(for labels: LabelSet) -> PromQL.Matcher? {
+        matchers.first { !$0.matches(labels[$0.label] ?? "") }
     }
 
     /// Returns the messages for the periods in which alerts have fired.
@@ -47,7 +46,7 @@ struct SimulatedAlertmanager {
             var (sent, next): (Set<String>, Instant?) = ([], nil)
             var lastMessage = Instant.latest
             while let first = remaining.first,
-                case let time = next ?? max(first.time.lowerBound, start) + options.groupWait,
+                case let time = next ?? max(first.time.lowerBound, start) + groupWait,
                 time <= end
             {
                 remaining.removeAll { $0.time.upperBound < time || $0.time.upperBound == time && !isFirstToSend }
@@ -72,7 +71,10 @@ struct SimulatedAlertmanager {
     func reasonForSilence(about firing: Period, among periods: [Period], until end: Instant) -> String? {
         let (alert, time) = firing
         guard let sent = alert.sentLabels else { return "fired, but alert_relabel_configs drops it" }
-        guard canPage(alert) else { return "fired, but with the severity \(GoQuote.quote(sent["severity"] ?? ""))" }
+        if let label = unmetMatcher(for: sent)?.label {
+            return "fired, but "
+                + (sent[label].map { "with the \(label) \(GoQuote.quote($0))" } ?? "without the label \(label)")
+        }
 
         let hasEarlierAlert = periods.contains {
             $0.alert.isFiring && $0.alert.labels["alertname"] == alert.labels["alertname"]
@@ -84,7 +86,7 @@ struct SimulatedAlertmanager {
         }
 
         let length = min(time.upperBound, end) - time.lowerBound
-        guard length <= options.groupWait else { return nil }
-        return "fired for \(brief(length)), but group_wait is \(brief(options.groupWait))"
+        guard length <= groupWait else { return nil }
+        return "fired for \(brief(length)), but group_wait is \(brief(groupWait))"
     }
 }

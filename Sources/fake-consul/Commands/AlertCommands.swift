@@ -94,6 +94,8 @@ extension Subcommand {
         guard call.names("severity") != [] else { throw CommandError("-severity: needs a value, such as critical") }
 
         options.severities = call.names("severity") ?? settings.severities
+        let matchers = call.values["page-if"] == nil ? settings.pageMatchers : call.list("page-if")
+        options.otherPageMatchers = try matchers.flatMap(PromQL.Matcher.ofRoute)
         options.keepsCharts = call.needsCharts
         return try LoadedRules(RuleFile(merging: paths.map(readRules)), options)
     }

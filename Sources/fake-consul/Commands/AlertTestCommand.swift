@@ -14,7 +14,7 @@ struct AlertTestCommand {
 
     /// The flags that describe the simulated Prometheus and Alertmanager.
     private static let ruleFlags = [
-        "severity", "group-wait", "interval", "prometheus", "target", "job", "exporter", "disable-hostname",
+        "page-if", "severity", "group-wait", "interval", "prometheus", "target", "job", "exporter", "disable-hostname",
         "scrape-clients",
     ]
 
@@ -208,9 +208,9 @@ struct AlertTestCommand {
             )
         }
         let severities = rules.alerts.compactMap { $0.rule.labels["severity"] }.unique
-        if rules.options.severities.isEmpty, severities.contains(where: { !["critical", "page"].contains($0) }) {
+        if rules.options.pageMatchers.isEmpty, severities.contains(where: { !["critical", "page"].contains($0) }) {
             advice.append(
-                "Every severity counts as a page (\(severities.joined(separator: ", "))). To change that, add -severity."
+                "Every severity counts as a page (\(severities.joined(separator: ", "))). To change that, add -severity or -page-if."
             )
         }
         if let wait = test.longestWait, wait < rules.reactionTime {

@@ -42,6 +42,14 @@ struct RuleSyntaxTests {
         expectEqual(Promtool.withOpenRanges("a[300] + b[1m:5s] + c[2 * 1m]"), "a[299999ms] + b[59999ms:5s] + c[2 * 1m]")
     }
 
+    @Test(arguments: [
+        ("page=true", #"page="true""#), (" team =~ db|infra ", #"team=~"db|infra""#), ("page!=", #"page!="""#),
+        (#"a="b", c!~"d,e""#, #"a="b" c!~"d,e""#), (#"{"a.b"='c'}"#, #""a.b"="c""#),
+    ])
+    func matchersOfARoute_needNoQuotes(text: String, matchers: String) throws {
+        try expectEqual(PromQL.Matcher.ofRoute(text).map(\.text).joined(separator: " "), matchers)
+    }
+
     @Test func template_canNameAnyLabel() throws {
         let rule = try file(#"alert: A, expr: x, annotations: {a: '{{ index $labels "a.b" }}'}"#).rules[0]
         expectEqual(rule.templates.flatMap(\.labels), ["a.b"])

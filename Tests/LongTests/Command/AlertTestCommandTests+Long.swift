@@ -11,6 +11,8 @@ import Testing
 extension AlertTestCommandTests {
     private static let critical = #"{alert: Node, expr: 'consul_health_node_status{status="critical"} == 1'}"#
     private static let page = "{alert: Page, expr: sum(up) < 1, labels: {severity: critical}}"
+    private static let routed =
+        "{alert: Down, expr: up == 0, for: 30s, labels: {page: true}}, {alert: Blip, expr: up == 0}"
     private static let sixHours = "{alert: Slow, expr: 'avg_over_time(up[6h]) < 0.5'}"
     /// Prometheus accepts this expression, but it is nested too deeply for us.
     private static let unreadable = String(repeating: "(", count: 70) + "x" + String(repeating: ")", count: 70)
@@ -29,6 +31,9 @@ extension AlertTestCommandTests {
                 "-only dead-server -seed 1 -severity critical", down + ", " + page, .failed,
                 #"but with the severity "warning""#
             ),
+            ("-only dead-server,election -seed 1 -group-wait 0s -page-if page=true", routed, .passed, "PASS  Down"),
+            ("-only dead-server -seed 1 -page-if page=true -page-if team=db", routed, .failed, "without the label"),
+            ("-only election -seed 1 -page-if pgae=true", routed, .inconclusive, #"has pgae="true""#),
             // Only some moments are unlucky.
             ("-only election -group-wait 0s", "{alert: A, expr: up == 0}", .failed, " of 4 runs"),
             // Late, and missing

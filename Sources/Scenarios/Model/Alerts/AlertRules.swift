@@ -41,7 +41,7 @@ package protocol AlertEvaluator: AnyObject {
     func firings(of selector: String) -> [Page]
     /// Returns the names and labels of the selected alerts that are firing, or else pending, at a time.
     func alerts(_ selector: String, firing: Bool, at time: Instant) -> [String]
-    /// The same for the alerts that Prometheus would send with a severity that pages.
+    /// The same for the alerts that Prometheus would send with labels that page.
     func pagingAlerts(firing: Bool, at time: Instant) -> [String]
     /// Returns the reason why the simulation can't decide a selected alert, which then doesn't count as firing.
     func gap(in selector: String) -> String?

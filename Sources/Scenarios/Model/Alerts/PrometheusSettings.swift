@@ -14,6 +14,8 @@ package struct PrometheusSettings: Sendable {
     package var groupWait = defaultGroupWait
     /// The values of the label `severity` with which an alert pages; empty for all alerts.
     package var severities: [String] = []
+    /// The matchers that an alert must meet to page, such as `page=true`.
+    package var pageMatchers: [String] = []
 
     private static let defaultGroupWait = Duration.seconds(30)
     package static let groupWaitRange = Duration.zero...Duration.seconds(3_600)
@@ -38,7 +40,8 @@ extension PrometheusSettings: CodecRepresentable {
                 "The time for which an alert must fire until it pages, as in Alertmanager."
             ),
             Field<[String]>.texts("severities", upTo: 100, "The severities that page. Default: all."),
-            make: { rules, configuration, exporter, clients, token, groupWait, severities in
+            Field<[String]>.texts("page_if", upTo: 100, "The label matchers that an alert must meet to page."),
+            make: { rules, configuration, exporter, clients, token, groupWait, severities, pageMatchers in
                 if clients, configuration != nil {
                     throw FakeConsulError("cannot be combined with config; list them there", field: "scrape_clients")
                 }
@@ -49,13 +52,14 @@ extension PrometheusSettings: CodecRepresentable {
                     scrapesClients: clients,
                     token: token,
                     groupWait: groupWait,
-                    severities: severities
+                    severities: severities,
+                    pageMatchers: pageMatchers
                 )
             },
             parts: {
                 (
                     $0.ruleFiles, $0.configurationFile, $0.scrapesExporter, $0.scrapesClients, $0.token, $0.groupWait,
-                    $0.severities
+                    $0.severities, $0.pageMatchers
                 )
             }
         )
