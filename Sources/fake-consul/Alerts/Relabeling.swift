@@ -146,6 +146,11 @@ extension [RelabelRule] {
         }
         return labels
     }
+
+    /// Returns the rule that drops a target; nil if the target is kept.
+    func rule(dropping labels: LabelSet) -> RelabelRule? {
+        indices.first { Array(self[...$0]).apply(to: labels) == nil }.map { self[$0] }
+    }
 }
 
 extension RegularExpression {

@@ -23,6 +23,8 @@ struct RuleInputs: Sendable {
     let sources: [RuleFile.Rule]
     /// The other metrics.
     let foreignMetrics: [String]
+    /// True if the rule selects a job among metrics that Consul's agents have, so that their job's name matters.
+    let dependsOnJobName: Bool
     /// The longest time from a change in the cluster until the rule's state no longer depends on the time before it.
     let reactionTime: Duration
     /// The age of the samples that an evaluation of the rule sees.
@@ -72,6 +74,9 @@ struct RuleInputs: Sendable {
         foreignMetrics = foreign.sorted()
         history = rule.query.lookback + recordedLookback
         reactionTime = queryOffset + history + rule.forDuration + rule.keepFiringFor
+        dependsOnJobName = rules.flatMap(\.query.selectors).contains { selector, _ in
+            selector.matchers.contains { $0.label == "job" } && selector.metric.map(Scraping.canComeFromAgents) ?? true
+        }
         let functions = Set(rules.flatMap(\.query.functions))
         isCount = !functions.isDisjoint(with: ["sum", "count", "changes"]) && !functions.contains("/")
         let unreadable = rules.compactMap { rule in

@@ -251,7 +251,25 @@ final class ScrapeLog {
         "\(testbed.agents[agent].isServer ? "server" : "client agent") \(testbed.agents[agent].name)"
     }
 
+    /// Returns true if a job only looks for the service `consul`, and drops its instances for their tags. No other
+    /// cluster would give it targets either.
+    private func needsTagOfServers(_ pool: Pool) -> Bool {
+        pool.scrapers.isEmpty && !pool.discoveries.isEmpty
+            && pool.discoveries.allSatisfy { discovery in
+                let filters = discovery.instances["consul", default: []].compactMap {
+                    pool.job.relabeling.rule(dropping: pool.job.defaultLabels.merging($0) { $1 })
+                }
+                return discovery.settings.services == ["consul"]
+                    && (!discovery.settings.tags.isEmpty || filters.contains { $0.sources == ["__meta_consul_tags"] })
+            }
+    }
+
     private func gap(in pool: Pool) -> String? {
+        if needsTagOfServers(pool) {
+            return "it has no targets, because it selects them by a tag, and Consul registers the service consul "
+                + "without tags; remove that filter"
+        }
+
         for discovery in pool.discoveries {
             let datacenter = discovery.settings.datacenter
             if !datacenter.isEmpty, !testbed.datacenters.contains(datacenter) {

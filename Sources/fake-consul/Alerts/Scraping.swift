@@ -125,6 +125,11 @@ struct Scraping: Sendable {
         return isKnown && !(jobs + (otherJobs ?? [])).contains { $0.jobLabels?.contains(job) ?? true }
     }
 
+    /// Returns true if a scrape of an agent can have a metric with this name.
+    static func canComeFromAgents(_ name: String) -> Bool {
+        name == "up" || ["consul_", "go_", "process_"].contains(where: name.hasPrefix)
+    }
+
     /// Returns the jobs of Consul whose series a selector can match.
     func jobs(for selector: PromQL.VectorSelector) -> [Job] {
         let candidates = jobs.filter { assumesNames || selector.canMatch($0) }
@@ -132,8 +137,7 @@ struct Scraping: Sendable {
 
         let catalog = MetricCatalog(release ?? .defaultRelease)
         let isExported = catalog.exporterMetric(name) != nil
-        let hasAgentPrefix = ["consul_", "go_", "process_"].contains { name.hasPrefix($0) }
-        let isOfAgents = catalog.agentMetric(name) != nil || !isExported && hasAgentPrefix
+        let isOfAgents = catalog.agentMetric(name) != nil || !isExported && Self.canComeFromAgents(name)
         return candidates.filter { $0.renamesMetrics || ($0.isExporter ? isExported : isOfAgents) }
     }
 }

@@ -40,7 +40,7 @@ extension Subcommand {
         }
 
         Terminal.print(([verdict.description] + lines).joined(separator: "\n"))
-        try finish(with: verdict, call, scraping)
+        try finish(with: verdict, call, scraping, RuleFile(merging: files))
     }
 
     /// Returns the reasons why promtool rejects files. Throws for a syntax error, unless promtool accepts that rule.
@@ -126,18 +126,31 @@ extension Subcommand {
         }
     }
 
-    private static func finish(with verdict: Verdict, _ call: CommandCall, _ scraping: Scraping) throws {
+    private static func finish(
+        with verdict: Verdict,
+        _ call: CommandCall,
+        _ scraping: Scraping,
+        _ file: RuleFile
+    ) throws {
         let status = verdict.exitStatus(allowingInconclusive: call.allowsInconclusive)
         if status != 0 {
             let advice = "To accept inconclusive results, add -allow-inconclusive."
-            throw CommandError(verdict.isFailure ? assumptions(of: call, scraping) : advice, status: status)
+            throw CommandError(
+                verdict.isFailure ? assumptions(of: call, scraping, about: file) : advice,
+                status: status
+            )
         }
     }
 
-    /// Lists the assumptions about Prometheus and the agents, because a wrong assumption can make alerts fail.
-    static func assumptions(of call: CommandCall, _ scraping: Scraping) -> String {
+    /// Lists the assumptions about Prometheus and the agents that matter to a file, because a wrong assumption can make
+    /// its alerts fail.
+    static func assumptions(of call: CommandCall, _ scraping: Scraping, about file: RuleFile) -> String {
+        let inputs = file.rules.map { RuleInputs(of: $0, in: file, scraping) }
+        let dependsOnJobName = inputs.contains(where: \.dependsOnJobName)
+        guard dependsOnJobName || inputs.contains(where: { !$0.selectors.isEmpty }) else { return "" }
+
         var lines: [String] = []
-        if call.values["prometheus"] == nil, call.values["job"] == nil {
+        if dependsOnJobName, call.values["prometheus"] == nil, call.values["job"] == nil {
             lines.append("If the job that scrapes Consul is not named consul, add -job or -prometheus.")
         }
         if call.values["prometheus"] == nil {

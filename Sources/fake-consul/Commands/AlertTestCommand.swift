@@ -63,12 +63,8 @@ struct AlertTestCommand {
                 isDescribed: !isOfRuleFiles
             )
             try check(skipped, "skip", among: rules.file.rules.map(\.name))
-            guard !rules.alerts.isEmpty else {
-                let advice = "If the job that scrapes Consul has another name, pass -job or -prometheus"
-                throw CommandError(
-                    "\(rules.file.name) has no alert that uses a metric of Consul and isn't skipped. \(advice)"
-                )
-            }
+            guard !rules.alerts.isEmpty else { throw Self.lackOfAlerts(in: rules) }
+
             monitor = rules.added(to: monitor)
             self.rules = rules
         } else if let flag = Self.ruleFlags.first(where: { call.values[$0] != nil }) {
@@ -80,6 +76,24 @@ struct AlertTestCommand {
             try check(skipped, "skip", among: [])
             monitor = try Subcommand.inspectingPrometheus(of: monitor, call, cluster)
         }
+    }
+
+    /// Returns the error for rule files that leave nothing to test.
+    private static func lackOfAlerts(in rules: LoadedRules) -> CommandError {
+        let (file, scraping) = (rules.file, rules.options.scraping)
+        let inputs = file.alerts.filter { rules.others.contains($0.name) }.map {
+            RuleInputs(of: $0, in: file, scraping)
+        }
+        var text = "\(file.name) has no alert that uses a metric of Consul and isn't skipped"
+        if case let metrics = inputs.flatMap(\.foreignMetrics).unique, !metrics.isEmpty {
+            text +=
+                ". Its alerts use metrics that are not simulated, such as \(metrics.prefix(3).joined(separator: ", "))"
+        }
+        if inputs.contains(where: \.dependsOnJobName) {
+            let flags = scraping.otherJobs == nil ? "-job or -prometheus" : "-target JOB=servers"
+            text += ". If the job that scrapes Consul has another name, pass \(flags)"
+        }
+        return CommandError(text)
     }
 
     /// Throws if a flag has a name that is neither an outage nor one of these alerts.
@@ -223,7 +237,7 @@ struct AlertTestCommand {
             advice.append("The agents are assumed to have certificates. If they have none, pass their -config-file.")
         }
         if isOfRuleFiles, !test.verdict.isPass {
-            advice.append(Subcommand.assumptions(of: call, rules.options.scraping))
+            advice.append(Subcommand.assumptions(of: call, rules.options.scraping, about: rules.file))
         }
 
         let hasConfiguration = rules.options.scraping.otherJobs != nil

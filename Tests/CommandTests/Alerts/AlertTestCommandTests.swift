@@ -70,6 +70,18 @@ struct AlertTestCommandTests {
         expect(outcome.errors, contains: cure)
     }
 
+    @Test(arguments: [
+        (#"kube_pod_status_ready{job="kube-state-metrics"} == 0"#, false),
+        (#"kube_pod_status_ready{job="consul"} == 0"#, false),
+        (#"process_open_fds{job="servers"} > 1000"#, true),
+    ])
+    func anotherJob_isOnlySuggested_whenAgentsHaveTheMetric(expression: String, isSuggested: Bool) async throws {
+        let outcome = try await run("a.yml -only election -seed 1", rules: "{alert: A, expr: '\(expression)'}")
+        let text = outcome.output + outcome.errors
+        expect(text, contains: "not simulated")
+        expectEqual(text.contains("-job"), isSuggested, text)
+    }
+
     /// No version of promtool accepts these rules of another team.
     @Test(arguments: [
         "{alert: Other, expr: x default 0}", "{record: Other, expr: 'abs(x, x)'}",

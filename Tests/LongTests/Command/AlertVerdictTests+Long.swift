@@ -18,6 +18,8 @@ struct AlertVerdictTests {
     private static let underLoad = #"load "a" { writers = 1  rate = "1/s"  keys = "a/" }"# + "\n" + Subject.leaderLoss
     private static let withInstances = #"instances "db" { count = 1 }"# + "\n" + Subject.leaderLoss
     private static let flapping = #"step { at = "1s"  crash = "s1"  for = "20s"  times = 2  every = "1m" }"#
+    private static let keepingTag =
+        ", relabel_configs: [{source_labels: [__meta_consul_tags], regex: '.*,http,.*', action: keep}]"
 
     private static let unknowable: [(Subject, String)] = [
         (Subject(expression: down, job: Subject.agents + ", dns_sd_configs: [{names: [a]}]"), "dns_sd_configs"),
@@ -27,6 +29,15 @@ struct AlertVerdictTests {
         (Subject(expression: down, job: Subject.listed + ", relabel_configs: [{action: hashmod}]"), "hashmod"),
         (Subject(expression: down, job: Subject.listed + ", relabel_configs: [{action: drop}]"), "no targets"),
         (Subject(expression: down, job: Subject.agents + ", consul_sd_configs: [{services: [b]}]"), "instance of b"),
+        (Subject(expression: down, job: Subject.unrelabeled + keepingTag), "registers the service consul without tags"),
+        (
+            Subject(
+                expression: down,
+                job: Subject.agents + ", consul_sd_configs: [{services: [consul], tags: [http]}]"
+            ),
+            "registers the service consul without tags"
+        ),
+        (Subject(expression: down, job: Subject.agents + ", consul_sd_configs: [{}]" + keepingTag), "with -from"),
         (Subject(expression: down, settings: "scrape_config_files: [a]"), "scrape_config_files"),
         (Subject(expression: #"time() - process_start_time_seconds{job="consul"} < 60"#), "starts in 1970"),
         (Subject(expression: down, wait: "3h"), "more than 2h"),
