@@ -67,6 +67,8 @@ struct LoadedRules: Sendable {
     let assumesCertificates: Bool
     /// The rules that have a field which we don't know. Prometheus may not load their file, so no alert can be tested.
     let withUnknownFields: [RuleFile.Rule]
+    /// The metrics that the agents have to expose for the alerts under test; nil for all.
+    private let agentMetrics: [Metric]?
     /// The file that promtool evaluates. It has the alerts under test, and the rules that they read.
     let evaluatedFile: [UInt8]
     /// A warning if promtool rejects a part of the file that it doesn't have to evaluate.
@@ -114,6 +116,10 @@ struct LoadedRules: Sendable {
         let isTested = { (alert: Alert) in alert.inputs.concernsConsul && !alert.rule.isConstant }
         alerts = all.filter(isTested)
         others = all.filter { !isTested($0) }.map(\.rule.name)
+
+        let names = alerts.flatMap(\.inputs.selectors).map(\.metric)
+        let needsAll = names.contains(nil) || scraping.jobs.contains(where: \.renamesMetrics)
+        agentMetrics = needsAll ? nil : MetricCatalog.metrics(named: Set(names.compactMap { $0 }))
 
         let numbers = { (isIncluded: (Int, RuleFile.Rule) -> Bool) in
             Set(file.rules.indices.filter { file.rules[$0].unknownField == nil && isIncluded($0, file.rules[$0]) })
@@ -217,6 +223,8 @@ struct LoadedRules: Sendable {
             metrics: names.count == selectors.count ? Set(names) : nil,
             catalog: catalog,
             counterSlopes: scenario.counterSlopes,
+            agentMetrics: agentMetrics,
+            selectors: selectors,
             defaultToken: scenario.prometheus?.token ?? "",
             repeatsExporter: areKnown
                 && ofAgents.allSatisfy { name in Self.subjectsWithoutRequests.contains { name.contains($0) } },

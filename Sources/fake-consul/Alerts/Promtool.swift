@@ -43,6 +43,11 @@ struct Promtool {
 
     private static let rulesName = "rules.json"
 
+    /// With Go's defaults, promtool spends half of its short life collecting garbage. The user's own settings win.
+    private static let environment =
+        Environment.all
+        + ["GOGC": "1000", "GOMEMLIMIT": "256MiB"].filter { Environment[$0.key] == nil }.map { "\($0.key)=\($0.value)" }
+
     /// Returns nil if Prometheus would load a rule file.
     ///
     /// - Throws: `FakeConsulError` if promtool can't be run.
@@ -56,7 +61,7 @@ struct Promtool {
         on files: [(name: String, content: [UInt8])]
     ) throws(FakeConsulError) -> (status: Int32, output: String) {
         do throws(IOError) {
-            return try Tool.run(["promtool"] + arguments, on: files)
+            return try Tool.run(["promtool"] + arguments, environment: environment, on: files)
         } catch {
             throw FakeConsulError(
                 """

@@ -219,6 +219,10 @@ extension PromQL.VectorSelector {
     func matches(name: String) -> Bool {
         (metric == nil || metric == name) && matchers.allSatisfy { $0.label != "__name__" || $0.matches(name) }
     }
+
+    func matches(_ series: LabelSet) -> Bool {
+        (metric == nil || metric == series["__name__"]) && matchers.allSatisfy { $0.matches(series[$0.label] ?? "") }
+    }
 }
 
 extension PromQL {

@@ -16,6 +16,10 @@ final class ScrapeLog {
         let catalog: MetricCatalog
         /// See `Scenario.counterSlopes`.
         var counterSlopes: [String: Double]
+        /// The metrics that the agents expose; nil for all.
+        var agentMetrics: [Metric]?
+        /// The selectors of the rules; nil to store the series that none of them matches, too.
+        var selectors: [PromQL.VectorSelector]?
         /// The token of jobs without credentials.
         var defaultToken = ""
         /// True if an idle cluster's exporter can be left alone, because its queries change none of these metrics.
@@ -124,8 +128,7 @@ final class ScrapeLog {
             return pool
         }
 
-        let needsAll = plan.scraping.jobs.contains { $0.renamesMetrics }
-        testbed.exposeMetrics(needsAll ? nil : plan.metrics.map(MetricCatalog.metrics))
+        testbed.exposeMetrics(plan.agentMetrics)
     }
 
     /// Starts scraping, as if Prometheus had been running for some time.
@@ -432,6 +435,8 @@ final class ScrapeLog {
         guard plan.metrics?.contains(name) != false else { return nil }
 
         let series = register(stored)
+        guard plan.selectors?.contains(where: { $0.matches(stored) }) != false else { return nil }
+
         if plan.catalog.onlyGrows(series: metric) {
             counters.insert(series)
         }

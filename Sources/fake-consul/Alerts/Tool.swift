@@ -9,13 +9,15 @@ enum Tool {
     ///
     /// - Parameters:
     ///   - arguments: the program's name or path, and its arguments.
+    ///   - environment: the program's variables, as `NAME=value`.
     ///   - files: temporary files for the program. The last argument is the name of one of them.
     /// - Returns: the exit status, and what it wrote to standard output and standard error.
     static func run(
         _ arguments: [String],
+        environment: [String] = Environment.all,
         on files: [(name: String, content: [UInt8])] = []
     ) throws(IOError) -> (status: Int32, output: String) {
-        guard !files.isEmpty else { return try run(arguments) }
+        guard !files.isEmpty else { return try execute(arguments, environment) }
 
         let folder = try makeFolder()
         defer {
@@ -29,7 +31,7 @@ enum Tool {
             try Files.replace("\(folder)/\(file.name)", with: file.content, syncs: false)
         }
 
-        return try run(arguments.dropLast() + ["\(folder)/\(arguments.last ?? "")"])
+        return try execute(arguments.dropLast() + ["\(folder)/\(arguments.last ?? "")"], environment)
     }
 
     private static func makeFolder() throws(IOError) -> String {
@@ -39,8 +41,11 @@ enum Tool {
         return String(decoding: path.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
     }
 
-    private static func run(_ arguments: [String]) throws(IOError) -> (status: Int32, output: String) {
-        let child = try ChildProcess(arguments)
+    private static func execute(
+        _ arguments: [String],
+        _ environment: [String]
+    ) throws(IOError) -> (status: Int32, output: String) {
+        let child = try ChildProcess(arguments, environment: environment)
         defer { closeDescriptor(child.output) }
         var output: [UInt8] = []
         while true {
