@@ -178,22 +178,25 @@ extension PromQLToken {
     static func duration(_ text: String) -> Duration? {
         var rest = text[...]
         var total = Duration.zero
+        // Each unit must be shorter than the one before it.
+        var allowedUnits = units[...]
         repeat {
             let digits = rest.prefix { $0.isNumber }
             let unit = rest.dropFirst(digits.count).prefix { $0.isLetter }
             guard let count = Int64(digits),
                 count < 1 << 40,
-                let length = units.first(where: { $0.name == unit })?.length,
+                let length = allowedUnits.first(where: { $0.name == unit })?.length,
                 count <= maxMilliseconds / length.milliseconds
             else {
                 return text == "0" ? .zero : nil
             }
 
+            allowedUnits = allowedUnits.prefix { $0.length < length }
             total += length * Int(count)
             rest = rest.dropFirst(digits.count + unit.count)
         } while !rest.isEmpty
 
-        return total
+        return total <= .milliseconds(maxMilliseconds) ? total : nil
     }
 }
 

@@ -53,6 +53,11 @@ struct Promtool {
     /// - Throws: `FakeConsulError` if promtool can't be run.
     static func rejection(of file: JSONValue) throws(FakeConsulError) -> Rejection? {
         let result = try run(["check", "rules", rulesName], on: [(rulesName, file.json)])
+        guard result.output.contains(rulesName) else {
+            throw cannotRun(
+                "it exited with status \(result.status), and didn't check the rules. \(result.output.prefix(200))"
+            )
+        }
         return result.status == 0 ? nil : Rejection(output: result.output)
     }
 
@@ -63,14 +68,18 @@ struct Promtool {
         do throws(IOError) {
             return try Tool.run(["promtool"] + arguments, environment: environment, on: files)
         } catch {
-            throw FakeConsulError(
-                """
-                This command needs promtool to evaluate the alerts, but could not run it: \(error.message)
-                It comes with Prometheus: `apt-get install prometheus`, `brew install prometheus`, or
-                https://prometheus.io/download/
-                """
-            )
+            throw cannotRun(error.message)
         }
+    }
+
+    private static func cannotRun(_ reason: String) -> FakeConsulError {
+        FakeConsulError(
+            """
+            This command needs promtool to evaluate the alerts, but could not run it: \(reason)
+            It comes with Prometheus: `apt-get install prometheus`, `brew install prometheus`, or
+            https://prometheus.io/download/
+            """
+        )
     }
 
     /// Shortens each range of an expression by a millisecond.

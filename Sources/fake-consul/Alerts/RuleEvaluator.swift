@@ -105,7 +105,8 @@ final class RuleEvaluator: AlertEvaluator {
         }
 
         knownUntil = origin + end
-        guard hasChanged else { return }
+        // A rule whose offset is too long is never evaluated, but it still needs its gap.
+        guard hasChanged || groups.allSatisfy(\.evaluations.isEmpty) else { return }
 
         periods = findPeriods()
         let diagnosis = diagnosis

@@ -87,15 +87,18 @@ struct RuleFile: Sendable {
         }
 
         let prefix = source.path.isEmpty ? "" : source.path + "."
+        try source.content.requireList("groups", at: prefix)
+
         var rules: [Rule] = []
         for (number, group) in try Root(source.content.withoutUnknownFields, at: source.path).groups.enumerated() {
-            let written = source.content.items("groups")[number]
+            let written = source.content.list("groups")[number]
             let path = "\(prefix)groups[\(number)]."
+            try written.requireList("rules", at: path)
             for (index, definition) in group.rules.enumerated() {
                 let rulePath = path + "rules[\(index)]."
                 let unknownFields =
                     written.unknownFields.map { path + $0 }
-                    + written.items("rules")[index].unknownFields.map { rulePath + $0 }
+                    + written.list("rules")[index].unknownFields.map { rulePath + $0 }
                 rules.append(
                     try Rule(definition, of: group, at: rulePath, in: source.document, of: file, unknownFields.first)
                 )
@@ -136,7 +139,7 @@ struct RuleFile: Sendable {
         var next = 0
         return content.replacing("groups") { group in
             var kept: [JSONValue] = []
-            for definition in group.items("rules") {
+            for definition in group.list("rules") {
                 defer { next += 1 }
                 guard numbers.contains(next) else { continue }
 
@@ -172,23 +175,21 @@ extension JSONValue {
         return replacing("groups") { strip($0).replacing("rules", strip) }
     }
 
-    /// Returns the elements of a list. As in `Field.list`, a single object stands for a list of one.
-    fileprivate func items(_ name: String) -> [JSONValue] {
-        guard let value = self[name], case .object = value else { return list(name) }
-        return [value]
-    }
-
     fileprivate func keepingMembers(_ isKept: (String) -> Bool) -> JSONValue {
         guard case .object(let members) = self else { return self }
         return .object(members.filter { isKept($0.name) })
     }
 
-    /// Changes each of the `items` of a member.
+    /// Changes each element of a member that is a list.
     fileprivate func replacing(_ name: String, _ change: (JSONValue) -> JSONValue) -> JSONValue {
-        switch self[name] {
-        case .object(let members): with(name, change(.object(members)))
-        case .array(let elements): with(name, .array(elements.map(change)))
-        default: self
+        guard case .array(let elements)? = self[name] else { return self }
+        return with(name, .array(elements.map(change)))
+    }
+
+    /// Throws if a member is a single object, which `Field.list` takes for a list but Prometheus doesn't.
+    fileprivate func requireList(_ name: String, at prefix: String) throws(FakeConsulError) {
+        if case .object? = self[name] {
+            throw FakeConsulError("must be a list; start each entry with a dash", field: prefix + name)
         }
     }
 }

@@ -97,6 +97,14 @@ struct AlertTestCommandTests {
         expect(skipped.output, contains: "a Prometheus of promtool's version would not load a.yml")
     }
 
+    @Test(arguments: ["/usr/bin/true", "/usr/bin/false"])
+    func programThatIsNotPromtool_isAnError(program: String) async throws {
+        try FileManager.default.createSymbolicLink(atPath: folder.path + "/promtool", withDestinationPath: program)
+        let outcome = try await run("a.yml -allow-inconclusive", environment: ["PATH": folder.path])
+        expectEqual(outcome.verdict, .error, "\(outcome)")
+        expect(outcome.errors, contains: "apt-get install prometheus")
+    }
+
     @Test func missingPromtool_andBrokenFile_areErrors() async throws {
         for (outcome, cure) in [
             (try await run("a.yml", environment: ["PATH": folder.path]), "apt-get install prometheus"),

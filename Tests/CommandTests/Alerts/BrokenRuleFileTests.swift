@@ -56,6 +56,9 @@ struct BrokenRuleFileTests {
         groups:\n- {name: a, rule: []} ⇒ 2:19: rule: unknown field; did you mean rules?
         groups:\n- {name: a, intervall: 1m, rules: []} ⇒ 2:24: intervall: unknown field; did you mean interval?
         groups:\n- {name: a, query_offset: 5, rules: []} ⇒ 2:27: query_offset: must be a duration such as 5m
+        groups:\n- {name: a, query_offset: 1s1m, rules: []} ⇒ 2:27: query_offset: must be a duration such as 5m
+        groups:\n- {name: a, rules: {alert: A, expr: x}} ⇒ 2:20: rules: must be a list; start each entry with a dash
+        groups: {name: a, rules: []} ⇒ 1:1: groups: must be a list; start each entry with a dash
         groups:\n- {name: a, for: 5m, rules: []} ⇒ 2:18: for: unknown field
         groups:\n- name: a\n  name: b ⇒ 3:3: duplicate key name
         RULE expr: x ⇒ 4:5: rules: needs alert or record
