@@ -44,6 +44,8 @@ final class ScrapeLog {
         let destination: TargetMap.Destination
         /// The stored name of each exposed series; nil if it is dropped.
         var names: [String: String?] = [:]
+        /// The latest response that was parsed. Most responses are the same as the one before them.
+        var parsed: (text: String, samples: [String: String])?
         /// The values of the latest scrape.
         var latest: [String: String] = [:]
         /// The number of scrapes in a row that have succeeded with these values.
@@ -360,10 +362,19 @@ final class ScrapeLog {
 
         let isUp = response?.status == 200
         let text = isUp ? response?.text ?? "" : ""
-        var samples = [register(scraper.target.labels.merging(["__name__": "up"]) { $1 }): isUp ? "1" : "0"]
         scraper.status = response?.status
         coverage.scrapes[job.name, default: 0] += isUp ? 1 : 0
 
+        let known = isUp && scraper.parsed?.text == text ? scraper.parsed?.samples : nil
+        let samples = known ?? parse(text, isUp: isUp, of: scraper, job)
+        scraper.parsed = isUp ? (text, samples) : nil
+        scraper.repetitions = isUp && samples == scraper.latest ? scraper.repetitions + 1 : 0
+        store(samples, of: scraper, job, at: time)
+    }
+
+    /// Returns the samples of a response that Prometheus stores, including `up`.
+    private func parse(_ text: String, isUp: Bool, of scraper: Scraper, _ job: Scraping.Job) -> [String: String] {
+        var samples = [register(scraper.target.labels.merging(["__name__": "up"]) { $1 }): isUp ? "1" : "0"]
         for line in text.utf8.split(separator: .newline) where line.first != UInt8(ascii: "#") {
             guard let end = line.lastIndex(of: .space) else { continue }
 
@@ -379,9 +390,7 @@ final class ScrapeLog {
                 samples[name] = String(Substring(line[end...].dropFirst()))
             }
         }
-
-        scraper.repetitions = isUp && samples == scraper.latest ? scraper.repetitions + 1 : 0
-        store(samples, of: scraper, job, at: time)
+        return samples
     }
 
     private func store(_ samples: [String: String], of scraper: Scraper, _ job: Scraping.Job, at time: Duration) {
