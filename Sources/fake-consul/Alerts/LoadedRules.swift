@@ -124,9 +124,12 @@ struct LoadedRules: Sendable {
         let numbers = { (isIncluded: (Int, RuleFile.Rule) -> Bool) in
             Set(file.rules.indices.filter { file.rules[$0].unknownField == nil && isIncluded($0, file.rules[$0]) })
         }
-        let (tested, sources) = (Set(alerts.map(\.number)), Set(alerts.flatMap(\.inputs.sources).map(\.name)))
+        // A selector without a metric's name can read any rule.
+        let kept = Set(file.rules.map(\.name)).subtracting(options.skipped)
+        let sources = Set(alerts.flatMap(\.inputs.sources).map(\.name)).union(names.contains(nil) ? kept : [])
+        let tested = Set(alerts.map(\.number))
         let evaluated = numbers { $1.syntaxError == nil && (tested.contains($0) || sources.contains($1.name)) }
-        let required = numbers { evaluated.contains($0) || !options.skipped.contains($1.name) }
+        let required = numbers { evaluated.contains($0) || kept.contains($1.name) }
         evaluatedFile = file.excerpt(of: evaluated, rewritingExpressions: Promtool.withOpenRanges).json
         loadWarning = try Self.requireAcceptance(of: required, in: file, testing: alerts)
         try checkSeverities()
@@ -224,7 +227,7 @@ struct LoadedRules: Sendable {
             catalog: catalog,
             counterSlopes: scenario.counterSlopes,
             agentMetrics: agentMetrics,
-            selectors: selectors,
+            selectors: names.count == selectors.count ? selectors : nil,
             defaultToken: scenario.prometheus?.token ?? "",
             repeatsExporter: areKnown
                 && ofAgents.allSatisfy { name in Self.subjectsWithoutRequests.contains { name.contains($0) } },

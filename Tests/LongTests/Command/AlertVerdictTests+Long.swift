@@ -66,6 +66,7 @@ struct AlertVerdictTests {
     private static let working: [Subject] = [
         Subject(expression: "changes(up[2m]) > 3", wait: "0s", steps: flapping),
         Subject(expression: down, groupInterval: "15s, partial_response_strategy: warn"),
+        Subject(expression: #"{__name__=~"a:.+"} < 3"#, recordings: "{record: 'a:up', expr: sum(up)}"),
         Subject(expression: "sum_over_time(up[1m]) < 3", wait: "0s"),
         Subject(expression: "count(consul_server_isLeader) < 3", steps: withInstances),
         Subject(expression: #"sum(up{job="consul"}) < 3"#, job: Subject.discovered),
