@@ -27,6 +27,8 @@ final class AgentWatches {
     private var queries: [RequestID: (watch: Watch, sentAt: Instant)] = [:]
     private var calls: [ProbeID: (watch: Watch, call: HandlerCall)] = [:]
     private var lastSerial: UInt64 = 0
+    /// The last time at which ACLs have denied a query, or have hidden some of its results.
+    private(set) var lastRestriction: Instant?
 
     /// Prevents an endless loop at one instant, if an agent doesn't block.
     private static let minQueryInterval = Duration.milliseconds(100)
@@ -157,6 +159,10 @@ final class AgentWatches {
     }
 
     private func handle(_ response: Response?, for watch: Watch, sentAt: Instant) {
+        if response?.status == .forbidden || response?.headers[.consulResultsFilteredByACLs] == "true" {
+            lastRestriction = cluster.now
+        }
+
         let subject = watch.settings.subject
         let index = response?.headers[.consulIndex].flatMap { UInt64($0) } ?? 0
         let isSameIndex = index == watch.agent.watchStates[watch.position].index

@@ -37,13 +37,15 @@ struct History: Sendable {
     var observations: [Int: Observation] = [:]
 
     /// Adds reasons why some results of an expectation can't be trusted.
-    mutating func add(_ gaps: [Gap], to expectation: Int) {
+    ///
+    /// - Parameter first: true to show them in place of the reasons that it already has.
+    mutating func add(_ gaps: [Gap], to expectation: Int, first: Bool = false) {
         switch observations[expectation] {
         case .series(var series)?:
-            series.gaps += gaps
+            series.gaps = first ? gaps + series.gaps : series.gaps + gaps
             observations[expectation] = .series(series)
         case .outcome(var outcome)?:
-            outcome.gaps += gaps
+            outcome.gaps = first ? gaps + outcome.gaps : outcome.gaps + gaps
             observations[expectation] = .outcome(outcome)
         case nil:
             break

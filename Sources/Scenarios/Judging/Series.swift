@@ -70,16 +70,11 @@ extension Series {
         self.init(.events(times.map { RequestEvent(at: $0) }, .count))
     }
 
-    /// Creates the series of some pages or calls, or that of the periods in which alerts have fired.
+    /// Creates the series of the periods in which alerts have fired.
     ///
     /// - Parameter scenario: from the start of the scenario's clock until its end.
-    init(_ pages: [Page], areAlerts: Bool, in scenario: Range<Instant>) {
+    init(alerts pages: [Page], in scenario: Range<Instant>) {
         let origin = scenario.lowerBound
-        guard areAlerts else {
-            self.init(counting: pages.filter { $0.at < scenario.upperBound }.map { $0.at - origin })
-            return
-        }
-
         let changes = pages.flatMap { [$0.at, $0.until] } + [origin - .nanoseconds(1)]
         let samples = Set(changes).filter { $0 < scenario.upperBound }.sorted().map { time in
             let firing = pages.filter { $0.at <= time && time < $0.until }.map(\.name)

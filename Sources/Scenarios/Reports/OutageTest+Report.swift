@@ -4,8 +4,12 @@ import FakeConsul
 
 extension OutageTest {
     package var verdict: Verdict {
-        Verdict(summarizing: rows.map { ($0.outage.name, verdict(of: $0)) }, "outage")
+        Verdict(summarizing: applicableRows.map { ($0.outage.name, verdict(of: $0)) }, "row")
     }
+
+    private var applicableRows: [Row] { rows.filter(\.isApplicable) }
+
+    private static let inapplicable = "doesn't apply: none of the monitor's requests was denied or filtered"
 
     /// The heading, and a line for each outage.
     package var table: [[String]] {
@@ -14,28 +18,39 @@ extension OutageTest {
             + rows.enumerated().map { index, row in
                 let verdict = row.shown.verdict
                 let isRepeated = !verdict.isPass && !verdict.isFailure && texts.prefix(index).last == texts[index]
-                let result = "\(verdict.label)  \(isRepeated ? "for the same reason" : texts[index])"
+                let result =
+                    "\(row.isApplicable ? verdict.label : "SKIP")  \(isRepeated ? "for the same reason" : texts[index])"
                 return [row.outage.name, row.outage.isPageDue ? "page" : "silence", result]
             }
     }
 
     /// The counts, and how the runs were performed.
     package var summary: String {
-        let counts = ScenarioSuite(rows.map(\.shown)).counts
-        let seeds = rows.map(\.runs.count).min() ?? 0
-        var lines = ["\(counted(rows.count, "outage")): \(counts). Their targets were \(targets.text)."]
-        if seeds > 1 {
+        let outages = rows.filter { !$0.outage.isHealthy }
+        var lines: [String] = []
+        if !outages.isEmpty {
+            let tested = outages.filter(\.isApplicable).map(\.shown)
+            let skipped = outages.count - tested.count
+            let counts = [
+                tested.isEmpty ? nil : ScenarioSuite(tested).counts, skipped > 0 ? "\(skipped) skipped" : nil,
+            ]
+            let text = counts.compactMap { $0 }.joined(separator: ", ")
+            lines.append("\(counted(outages.count, "outage")): \(text). Their targets were \(targets.text).")
+            lines.append("They leave out the alerts that also page in the healthy cluster, which is their control run.")
+        }
+        if pause >= .seconds(1), outages.contains(where: { $0.runs[0].seed == 1 }) {
             lines.append(
-                "Each began at \(seeds) or more moments between two scrapes, and the table shows a failed run, or else the slowest."
+                "The monitor pauses for up to \(brief(pause)), and each outage began at the worst moment for it."
             )
         }
-        if rows.contains(where: \.outage.isPageDue) {
-            lines.append("A page only counts if a control run without the outage lacks it.")
+        if outages.contains(where: { $0.runs.count > 1 }) {
+            lines.append("Further seeds began at other moments, and the table shows a failed run, or else the slowest.")
         }
+        lines.append(rows[0].shown.scenario.trafficText)
         if let run = rows.first?.shown, !run.scenario.receivers.isEmpty {
             lines.append("The monitor ran for \(brief(warmUp)) before each outage. To change that, pass -warm-up.")
         }
-        if let run = rows.first(where: { !$0.outage.isPageDue })?.shown,
+        if let run = outages.first(where: { !$0.outage.isPageDue })?.shown,
             let last = run.record.history.steps.compactMap(\.finished).max()
         {
             lines.append("Silence lasts until \(brief(run.duration - last)) after the outage.")
@@ -99,20 +114,22 @@ extension OutageTest {
     }
 
     private func result(of row: Row) -> String {
+        guard row.isApplicable else { return Self.inapplicable }
+
         let (run, check) = (row.shown, row.shown.checks[0])
         let count = row.runs.count { $0.verdict.name == run.verdict.name }
         let share = count < row.runs.count ? ", in \(count) of \(row.runs.count) runs" : ""
         // For example, the monitor has crashed.
         guard run.verdict.name == check.verdict.name else { return run.verdict.reason + share }
 
-        let page = firstPage(of: run, isDue: row.outage.isPageDue)
+        let page = row.outage.isHealthy ? nil : firstPage(of: run)
         switch (check.verdict, row.outage.isPageDue) {
         case (.passed, true):
             return page.map { "\($0.text) after \(brief($0.delay))" } ?? check.verdict.reason
         case (.passed, false):
             return "no page"
         case (.failed, true):
-            if let longRun = row.longRun, let late = firstPage(of: longRun, isDue: true),
+            if let longRun = row.longRun, let late = firstPage(of: longRun),
                 longRun.checks[0].verdict.isPass
             {
                 return "late: \(late.text) after \(brief(late.delay)), and the limit is \(brief(deadline))\(share)"
@@ -124,26 +141,26 @@ extension OutageTest {
             let remarks = [run.findings.first?.text, row.longRun?.checks[0].remark, check.remark]
             let causes = remarks.compactMap { $0 }.filter(isRelevant)
             return "no page within \(brief(waited))\(share)" + (causes.first.map { "; " + $0 } ?? "")
+        case (.failed, false) where row.outage.isHealthy:
+            let texts = (run.record.pages[0] ?? []).map(\.text).unique
+            return texts.prefix(3).joined(separator: "; ") + (texts.count > 3 ? "; and others" : "") + share
         case (.failed, false):
-            let time = page.map { $0.isEarly ? " before it began" : " after \(brief($0.delay))" } ?? ""
-            return (page?.text ?? check.verdict.reason) + time + share
+            return (page.map { "\($0.text) after \(brief($0.delay))" } ?? check.verdict.reason) + share
         case (.inconclusive, _):
             return (check.remark ?? check.verdict.reason) + share
         }
     }
 
-    private func firstPage(of run: ScenarioRun, isDue: Bool) -> (text: String, delay: Duration, isEarly: Bool)? {
-        let pages = (run.record.pages[0] ?? []).map { page in
-            let delay = page.at - run.record.startedAt - run.outageStart
-            return (text: page.text, delay: delay, isEarly: delay < .zero || page.hasAlwaysFired)
-        }
-        return pages.first { !isDue || !$0.isEarly }
+    /// Returns the first page since the outage has begun.
+    private func firstPage(of run: ScenarioRun) -> (text: String, delay: Duration)? {
+        let pages = (run.record.pages[0] ?? []).map { ($0.text, $0.at - run.record.startedAt - run.outageStart) }
+        return pages.first { $1 >= .zero }
     }
 
     // MARK: Files
 
     /// The report of each outage's worst run.
-    package var html: String { ScenarioSuite(rows.map(\.shown)).html }
+    package var html: String { ScenarioSuite(applicableRows.map(\.shown)).html }
 
     package var junit: String {
         JUnit.xml(
@@ -151,7 +168,11 @@ extension OutageTest {
             raftMultipliers: rows.map(\.shown.raftMultiplier),
             isOfCopy: rows.contains { !$0.shown.scenario.copyOf.isEmpty },
             allowsInconclusive: allowsInconclusive,
-            rows.map { JUnit.Check($0.outage.name, verdict(of: $0), details: $0.shown.description) }
+            rows.map { row in
+                row.isApplicable
+                    ? JUnit.Check(row.outage.name, verdict(of: row), details: row.shown.description)
+                    : JUnit.Check(row.outage.name, nil, details: Self.inapplicable)
+            }
         )
     }
 
@@ -160,7 +181,7 @@ extension OutageTest {
             [
                 "outage": .string(row.outage.name),
                 "due": row.outage.isPageDue ? "page" : "silence",
-                "verdict": .string(row.shown.verdict.name),
+                "verdict": .string(row.isApplicable ? row.shown.verdict.name : "skipped"),
                 "reason": .string(text(of: row)),
                 "command": .string(row.shown.command),
                 "runs": .array(row.runs.map(json)),
@@ -183,7 +204,10 @@ extension OutageTest {
                 "receiver": page.receiver.map(JSONValue.string) ?? .null,
             ]
         }
-        return ["seed": .number("\(run.seed)"), "verdict": .string(run.verdict.name), "pages": .array(pages)]
+        return [
+            "seed": .number("\(run.seed)"), "start": .seconds(run.outageStart), "verdict": .string(run.verdict.name),
+            "pages": .array(pages),
+        ]
     }
 }
 

@@ -77,7 +77,9 @@ final class DefaultEnd {
             run.warn(LimitEncounter(.longTTLs, text).text)
         }
 
-        let wait = max(run.resolved.longestTimeLimit, min(longestExpiry, Self.maxExpiry), timeToPage)
+        // The `at` of an outage's silence is that of its first step, which has passed.
+        let timeLimit = run.scenario.isMonitor ? .zero : run.resolved.longestTimeLimit
+        let wait = max(timeLimit, min(longestExpiry, Self.maxExpiry), timeToPage)
         let end = lastFinish - run.startedAt + Scenario.timeAfterSteps + wait
         run.setEnd(min(end.roundedDown(to: Self.precision), Scenario.durationRange.upperBound))
     }

@@ -24,6 +24,7 @@ package struct Outage: Sendable {
         case steps(@Sendable (Targets) -> [String])
         /// A request about each token of the monitor.
         case token(method: String, body: String)
+        case nothing
     }
 
     /// The name in flags.
@@ -41,6 +42,9 @@ package struct Outage: Sendable {
     }
 
     private static let rolling = #"graceful = true  down = "15s"  rolling = "30s""#
+
+    /// The control run of the others, which is also a test of its own.
+    package static let healthy = Outage("healthy cluster", pages: false, "Nothing happens.", .nothing)
 
     package static let all = [
         Outage(
@@ -107,6 +111,8 @@ package struct Outage: Sendable {
 
     var changesTokens: Bool { if case .token = event { true } else { false } }
 
+    package var isHealthy: Bool { if case .nothing = event { true } else { false } }
+
     /// Returns the scenario in which the outage hits a monitor.
     ///
     /// - Parameter monitor: the result of `Scenario.preparedForOutages`.
@@ -119,12 +125,13 @@ package struct Outage: Sendable {
         var scenario = monitor
         switch event {
         case .steps(let lines):
-            let text = lines(targets).map { "step { \($0) }\n" }.joined()
-            scenario.steps = try Scenario(parsing: text).steps
+            scenario.steps = try Self.steps(lines(targets))
         case .token(let method, let body):
             scenario.steps = scenario.provideMonitorTokens().map {
                 Step(.request("\(method) /v1/acl/token/\($0)", body: body))
             }
+        case .nothing:
+            scenario.steps = [Step(.advance(deadline))]
         }
         guard !scenario.steps.isEmpty else {
             throw FakeConsulError("there is no client agent on which the monitor doesn't run")
@@ -133,13 +140,33 @@ package struct Outage: Sendable {
         scenario.summary = summary
         scenario.source.name = name
         scenario.source.arguments = monitor.source.arguments.map { $0 + ["-only=" + name] }
-        scenario.steps[0].name = name
+        scenario.steps[0].name = isHealthy ? "" : name
         scenario.steps[0].at = start
         scenario.duration = isPageDue ? start + deadline + .seconds(1) : nil
         scenario.expectations = [
-            isPageDue ? Expect("pages >= 1", within: deadline, at: start) : Expect(never: "pages > 0")
+            isPageDue
+                ? Expect("pages >= 1", within: deadline, at: start)
+                : Expect(never: "pages > 0", at: isHealthy ? nil : start)
         ]
         return scenario
+    }
+
+    /// Returns the monitor of its control run, whose cluster must have the same setup.
+    func monitorOfControlRun(_ monitor: Scenario) -> Scenario {
+        var monitor = monitor
+        if changesTokens {
+            _ = monitor.provideMonitorTokens()
+        }
+        return monitor
+    }
+
+    /// Returns a step that gives a monitor something to find, even if it only asks for failing checks.
+    static func failingService(in targets: Targets) throws(FakeConsulError) -> [Step] {
+        try steps([#"crash = "\#(targets.service)""#])
+    }
+
+    private static func steps(_ lines: [String]) throws(FakeConsulError) -> [Step] {
+        try Scenario(parsing: lines.map { "step { \($0) }\n" }.joined()).steps
     }
 
     static func targets(in monitor: Scenario) throws(FakeConsulError) -> Targets {
@@ -163,7 +190,7 @@ package struct Outage: Sendable {
 }
 
 extension Scenario {
-    /// Returns a monitor with the client agents and the service that the outages need.
+    /// Returns a monitor with the client agents, the service and the traffic that the outages need.
     ///
     /// - Throws: `FakeConsulError` if the scenario is more than a monitor, or less.
     package func preparedForOutages() throws(FakeConsulError) -> Scenario {
@@ -197,7 +224,32 @@ extension Scenario {
 
         monitor.slowDownStarts()
         monitor.keepClientAgents()
+        monitor.loads = loads.isEmpty ? defaultTraffic : loads
         return monitor
+    }
+
+    /// Describes the loads of a monitor.
+    var trafficText: String {
+        guard loads.map(\.name) == defaultTraffic.map(\.name) else {
+            return "The cluster's traffic came from your loads: \(loads.map(\.name).joined(separator: ", "))."
+        }
+        return "The cluster had a little traffic: 10 reads, 10 writes and 10 DNS queries a minute, and a lock. "
+            + "To replace it, add load blocks to a monitor's file."
+    }
+
+    /// Many metrics only change with requests, so a cluster without any would hide wrong rules. A summary's quantiles
+    /// need a request in every ten seconds.
+    private var defaultTraffic: [Load] {
+        let (keys, rate) = ("fake-consul/traffic/", Rate.perMinute(10))
+        let clients: [(String, Clients)] = [
+            ("writes", .writers(1, keys: keys, rate: rate)),
+            ("reads", .readers(1, keys: keys, rate: rate)),
+            ("lock", .lockers(1, lock: "fake-consul/lock", holdTime: .seconds(30), ttl: .seconds(30))),
+            ("dns", .resolvers(1, service: "consul", rate: rate)),
+        ]
+        let management = parsedConfiguration["acl"]?["tokens"]?["initial_management"]?.text
+        let ownToken = enablesACLs && token.isEmpty ? management ?? FakeConsul.managementToken : nil
+        return clients.map { Load("traffic-" + $0, $1, token: ownToken) }
     }
 
     /// Spreads the instances over the existing client agents, because the monitor's own files wouldn't know others.

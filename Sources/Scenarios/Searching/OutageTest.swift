@@ -2,7 +2,7 @@
 
 import FakeConsul
 
-/// Puts a monitor through outages, each with several seeds. The verdicts are those of the scenarios' expectations.
+/// Puts a monitor through outages, each of which begins at its worst moment. The verdicts are those of the scenarios' expectations.
 package struct OutageTest: Sendable {
     /// The result of one outage.
     package struct Row: Sendable {
@@ -12,6 +12,8 @@ package struct OutageTest: Sendable {
         package let shown: ScenarioRun
         /// After a missing page, a run with a much longer outage.
         var longRun: ScenarioRun?
+        /// False for an outage of tokens that the monitor doesn't need.
+        package fileprivate(set) var isApplicable = true
 
         init(_ outage: Outage, _ runs: [ScenarioRun]) {
             self.outage = outage
@@ -26,13 +28,16 @@ package struct OutageTest: Sendable {
     let targets: Outage.Targets
     /// The time for which the monitor has run before each outage, at least.
     let warmUp: Duration
+    /// The longest time for which the monitor doesn't look at the healthy cluster.
+    let pause: Duration
     /// True to report inconclusive outages to JUnit as skipped, and not as errors.
     package var allowsInconclusive = false
 
     /// The settings of a test.
     package struct Options: Sendable {
-        package var outages = Outage.all
-        /// Nil for the default seeds, and further ones for an outage whose page has only just come in time.
+        /// The healthy cluster always runs, but only has a row if it is among these.
+        package var outages = [Outage.healthy] + Outage.all
+        /// Nil for the first seed, and further ones for a result that is within one pause of changing.
         package var seeds: ClosedRange<UInt64>?
         /// The time within which a page is due.
         package var deadline = Duration.seconds(120)
@@ -40,8 +45,6 @@ package struct OutageTest: Sendable {
         package var warmUp: Duration?
         /// The time after which the monitor's slowest rule has paged, if that is known.
         package var longestWait = Duration.zero
-        /// The time between two of its scrapes.
-        package var scrapeInterval = Duration.seconds(15)
 
         package init() {}
     }
@@ -51,13 +54,13 @@ package struct OutageTest: Sendable {
         package let run: ScenarioRun
     }
 
-    private typealias Job = (row: Int, seed: UInt64, deadline: Duration)
-
     /// A page that has not come this long after its deadline counts as missing, unless a rule waits longer.
     private static let lateness = Duration.seconds(480)
     /// The time for which Alertmanager can hold back an alert whose group has already sent a message.
     private static let groupInterval = Duration.seconds(300)
-    private static let furtherSeeds: ClosedRange<UInt64> = 5...16
+    private static let furtherSeedsOfPage: ClosedRange<UInt64> = 2...16
+    /// A silence takes much longer to test.
+    private static let furtherSeedsOfSilence: ClosedRange<UInt64> = 2...4
 
     /// Performs all runs.
     ///
@@ -69,115 +72,72 @@ package struct OutageTest: Sendable {
         with runner: ScenarioRunner,
         progress: @escaping @Sendable (Int) -> Void
     ) throws {
-        let (outages, deadline, targets) = (options.outages, options.deadline, try Outage.targets(in: monitor))
-        let warmUp = options.warmUp ?? monitor.defaultWarmUp
-        func perform(
-            _ jobs: [Job],
-            progress: @escaping @Sendable (Int) -> Void = { _ in }
-        ) throws -> [ScenarioRun] {
-            try Parallel.map(jobs, bytesEach: monitor.minimumMemory, progress: progress) { job in
-                try outages[job.row].run(
-                    monitor,
-                    hitting: targets,
-                    at: warmUp + monitor.outageDelay(seed: job.seed),
-                    deadline: job.deadline,
-                    seed: job.seed,
-                    with: runner
-                )
-            }
+        let (outages, deadline) = (options.outages, options.deadline)
+        var runner = try OutageRunner(monitor, deadline: deadline, warmUp: options.warmUp, with: runner)
+        let seeds = options.seeds ?? 1...1
+        var rows = try runner.rows(outages.map { ($0, seeds) }, progress: progress)
+        let pause = runner.pause
+
+        let narrow = rows.indices.filter { options.seeds == nil && rows[$0].isWithin(pause, of: deadline) }
+        let further = narrow.map {
+            (outages[$0], outages[$0].isPageDue ? Self.furtherSeedsOfPage : Self.furtherSeedsOfSilence)
+        }
+        for (index, row) in zip(narrow, try runner.rows(further)) {
+            rows[index] = Row(row.outage, rows[index].runs + row.runs)
         }
 
-        var jobs: [Job] = outages.indices.flatMap { row in
-            (options.seeds ?? Scenario.scrapeSeeds).map { (row, $0, deadline) }
-        }
-        var runs = try perform(jobs, progress: progress)
-        func makeRows() -> [Row] {
-            outages.indices.map { row in Row(outages[row], zip(jobs, runs).filter { $0.0.row == row }.map(\.1)) }
-        }
-
-        let narrow = makeRows().enumerated().filter { _, row in
-            options.seeds == nil && row.outage.isPageDue && row.shown.passed
-                && row.shown.checks[0].longest + options.scrapeInterval > deadline
-        }
-        let further: [Job] = narrow.flatMap { row, _ in Self.furtherSeeds.map { (row, $0, deadline) } }
-        runs += try perform(further)
-        jobs += further
-
-        var rows = makeRows()
-        let missed = rows.indices.filter { outages[$0].isPageDue && rows[$0].shown.checks[0].verdict.isFailure }
         // Only a run knows the rules of a real Prometheus.
         let ofPrograms = rows[0].shown.record.alerts.map { $0.longestFor + Self.groupInterval }
         let longestWait = max(deadline + Self.lateness, options.longestWait, ofPrograms ?? .zero)
-        for (row, run) in zip(missed, try perform(missed.map { ($0, rows[$0].shown.seed, longestWait) })) {
-            if run.checks[0].verdict.isPass, run.checks[0].longest <= deadline {
-                rows[row] = Row(outages[row], rows[row].runs.map(\.withoutUnrepeatableFailure))
-            }
-            rows[row].longRun = run
+        self.rows = try Parallel.map(rows, bytesEach: monitor.minimumMemory, progress: { _ in }) { [runner] row in
+            try row.explainingMissingPage(waiting: longestWait, with: runner)
         }
-
-        self.rows = rows
         self.deadline = deadline
-        self.targets = targets
-        self.warmUp = warmUp
+        self.pause = pause
+        targets = runner.targets
+        warmUp = runner.warmUp
     }
 }
 
-extension Scenario {
-    /// A program can look back, or behave differently while it starts. Rule files get a computed past instead.
-    fileprivate var defaultWarmUp: Duration {
-        guard !receivers.isEmpty else { return .seconds(5) }
-        return declaresPrograms ? .seconds(900) : .seconds(60)
+extension OutageTest.Row {
+    /// Returns true if it has passed, but might fail if its outage began at another moment of the monitor's pause.
+    fileprivate func isWithin(_ pause: Duration, of deadline: Duration) -> Bool {
+        guard shown.passed, !outage.isHealthy else { return false }
+        guard !outage.isPageDue else { return shown.checks[0].longest + pause > deadline }
+
+        // Nothing shows how close a program has come to paging.
+        let margin = shown.scenario.receivers.contains(where: \.pages) ? nil : shown.record.alerts?.marginOfSilence
+        return margin.map { $0 <= pause } ?? true
     }
 
-    /// Returns a delay that moves an outage to another moment between two scrapes, for intervals of up to a minute.
-    fileprivate func outageDelay(seed: UInt64) -> Duration {
-        let spread: Duration = declaresPrograms && !receivers.isEmpty ? .seconds(75) : .zero
-        return (spread * Self.scrapePhase(of: seed)).roundedDown(to: .milliseconds(1))
-    }
-}
+    /// Finds out whether a missing page is only late, or whether the outage doesn't concern the monitor at all.
+    fileprivate func explainingMissingPage(waiting time: Duration, with runner: OutageRunner) throws -> Self {
+        guard outage.isPageDue, shown.checks[0].verdict.isFailure else { return self }
 
-extension Outage {
-    fileprivate func run(
-        _ monitor: Scenario,
-        hitting targets: Targets,
-        at start: Duration,
-        deadline: Duration,
-        seed: UInt64,
-        with runner: ScenarioRunner
-    ) throws -> ScenarioRun {
-        var run: FinishedRun
-        do throws(FakeConsulError) {
-            let scenario = try scenario(for: monitor, hitting: targets, at: start, deadline: deadline)
-            run = try runner.record(scenario, RunSettings(seed: seed))
-        } catch {
-            throw FakeConsulError("\(error). If \(name) doesn't apply to your cluster, pass -skip \(name)")
+        var row = self
+        if outage.changesTokens, shown.findings.isEmpty, !runs.contains(where: \.wasRestricted),
+            try !runner.run(outage, seed: shown.seed, deadline: time, withFailingService: true).wasRestricted
+        {
+            row.isApplicable = false
+            return row
         }
 
-        if changesTokens {
-            run.history.add(run.gapsOfToken(of: monitor, before: start), to: 0)
+        let run = try runner.run(outage, seed: shown.seed, deadline: time)
+        if run.checks[0].verdict.isPass, run.checks[0].longest <= runner.deadline {
+            row = Self(outage, runs.map(\.withoutUnrepeatableFailure))
         }
-        let result = ScenarioRun(run)
-        guard !result.isAborted else { throw OutageTest.AbortedRun(run: result) }
-        return result
+        row.longRun = run
+        return row
     }
 }
 
 extension ScenarioRun {
+    fileprivate var wasRestricted: Bool { record.monitorActivity?.wasRestricted == true }
+
     fileprivate var withoutUnrepeatableFailure: ScenarioRun {
         let text = "a page was missing, but came in time in a second run with the same seed"
         var run = self
         run.checks[0].apply([Gap(.failure, text + "; check whether the runs share one of the monitor's files")])
         return run
-    }
-}
-
-extension FinishedRun {
-    /// An outage may have missed the monitor's real token.
-    fileprivate func gapsOfToken(of monitor: Scenario, before start: Duration) -> [Gap] {
-        let wasDenied = code?.requests.contains { $0.at < start && $0.response?.status == 403 } == true
-        guard wasDenied || monitor.hidesMonitorToken else { return [] }
-
-        let problem = wasDenied ? "the monitor was denied before the outage" : "the monitor's token is unknown"
-        return [Gap(.failure, problem + "; set its program's token to the one in its own files")]
     }
 }

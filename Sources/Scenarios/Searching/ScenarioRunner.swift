@@ -53,10 +53,18 @@ package final class ScenarioRunner: Sendable {
     }
 
     /// Performs a run and its control runs, but doesn't judge it.
-    func record(_ scenario: Scenario, _ settings: RunSettings) throws(FakeConsulError) -> FinishedRun {
+    ///
+    /// - Parameter healthy: the same run without any step, if it is known.
+    func record(
+        _ scenario: Scenario,
+        _ settings: RunSettings,
+        healthy: ControlRun? = nil
+    ) throws(FakeConsulError) -> FinishedRun {
         let scenario = try withRules(scenario, settings)
         var run = try runOnce(scenario, settings)
-        controls.subtractPages(from: &run) { control throws(FakeConsulError) in try runOnce(control, settings) }
+        controls.subtractPages(from: &run, healthy: healthy) { control throws(FakeConsulError) in
+            try runOnce(control, settings)
+        }
         return run
     }
 

@@ -11,6 +11,8 @@ extension RuleEvaluator {
         )
         summary.names = rules.alerts.map(\.rule.name).unique
         summary.targets = log.coverage.mapping
+        summary.longestInterval = rules.longestInterval
+        summary.marginOfSilence = marginOfSilence
         if testbed.datacenters.count > 1,
             let job = rules.options.scraping.jobs.first(where: { !$0.assumedRoles.isEmpty })
         {

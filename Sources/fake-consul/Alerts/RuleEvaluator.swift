@@ -228,6 +228,18 @@ final class RuleEvaluator: AlertEvaluator {
         return alertmanager.pages(for: firing, from: firstScrape, until: knownUntil)
     }
 
+    /// See `AlertSummary.marginOfSilence`. An alert that was never active would have needed its whole time.
+    var marginOfSilence: Duration? {
+        let groupWait = rules.options.groupWait
+        let ofRules = rules.alerts.map { $0.rule.forDuration + groupWait }
+        let new = periods.filter { alertmanager.canPage($0.alert) && $0.time.lowerBound > firstScrape }
+        let ofAlerts = new.map { alert, time in
+            let needed = groupWait + (alert.isFiring ? .zero : rules.file.rules[alert.rule].forDuration)
+            return needed - (min(time.upperBound, knownUntil) - time.lowerBound)
+        }
+        return (ofRules + ofAlerts).min()
+    }
+
     func nearMiss(since time: Instant) -> String? {
         let new = periods.filter { $0.time.lowerBound > time && gaps[$0.alert.rule] == nil }
         let length = { [knownUntil] (time: Range<Instant>) in min(time.upperBound, knownUntil) - time.lowerBound }

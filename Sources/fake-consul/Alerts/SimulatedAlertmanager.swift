@@ -56,9 +56,7 @@ struct SimulatedAlertmanager {
                 lastMessage = isSame && !isRepeated ? lastMessage : time
                 let new = current.filter { isRepeated || !sent.contains($0.text) }
                 if !new.isEmpty {
-                    var page = Page(at: time, name: Page.name(ofAlerts: new.map(\.labels)), series: new.map(\.text))
-                    page.hasAlwaysFired = first.time.lowerBound <= start && sent.isEmpty
-                    pages.append(page)
+                    pages.append(Page(at: time, name: Page.name(ofAlerts: new.map(\.labels)), series: new.map(\.text)))
                 }
                 sent = Set(current.map(\.text))
                 next = current.isEmpty ? nil : time + Self.groupInterval

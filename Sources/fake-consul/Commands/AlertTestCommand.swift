@@ -18,6 +18,8 @@ struct AlertTestCommand {
         "scrape-clients",
     ]
 
+    private static let rowNames = (Outage.all + [.healthy]).map(\.name)
+
     private var isOfRuleFiles: Bool { !call.arguments[0].hasSuffix(".hcl") }
 
     static func execute(_ call: CommandCall) throws {
@@ -49,7 +51,7 @@ struct AlertTestCommand {
         let repeated = call.all.filter {
             Self.ruleFlags.contains($0.flag) || ["deadline", "warm-up"].contains($0.flag)
         }
-        let skipped = (call.names("skip") ?? []).filter { name in !Outage.all.contains { $0.name == name } }
+        let skipped = (call.names("skip") ?? []).filter { name in !Self.rowNames.contains(name) }
         monitor.source.arguments =
             ["alerts", "test"] + call.arguments + repeated.map { "-\($0.flag)=\($0.value)" }
             + skipped.map { "-skip=" + $0 }
@@ -98,7 +100,7 @@ struct AlertTestCommand {
 
     /// Throws if a flag has a name that is neither an outage nor one of these alerts.
     private func check(_ names: [String], _ flag: String, among alerts: [String]) throws {
-        let known = Outage.all.map(\.name) + alerts.unique
+        let known = Self.rowNames + alerts.unique
         if let name = names.first(where: { !known.contains($0) }) {
             let hint =
                 SpellingSuggestion.hint(for: name, among: known) ?? "; use " + known.prefix(40).joined(separator: ", ")
@@ -111,11 +113,12 @@ struct AlertTestCommand {
     private func selectOutages() throws -> [Outage] {
         let only = call.names("only")
         try check(only ?? [], "only", among: [])
-        let outages = Outage.all.filter {
-            only?.contains($0.name) != false && call.names("skip")?.contains($0.name) != true
-        }
-        guard !outages.isEmpty else { throw CommandError("No outage is left; check -only and -skip") }
-        return outages
+        let isSkipped = { (outage: Outage) in call.names("skip")?.contains(outage.name) == true }
+        let outages = ([.healthy] + Outage.all).filter { only?.contains($0.name) != false && !isSkipped($0) }
+        guard let first = outages.first else { throw CommandError("No outage is left; check -only and -skip") }
+
+        // The other rows leave out what pages in the healthy cluster, so -only must not hide that.
+        return first.isHealthy || isSkipped(.healthy) ? outages : [.healthy] + outages
     }
 
     private func run() throws {
@@ -125,9 +128,8 @@ struct AlertTestCommand {
         options.warmUp = try call.duration("warm-up", in: .zero...Duration.seconds(86_400))
         options.seeds = try call.seeds() ?? (cluster.seed ?? monitor.seed).map { $0...$0 }
         options.longestWait = rules.map { $0.longestWait + .seconds(60) } ?? .zero
-        options.scrapeInterval = rules?.longestInterval ?? options.scrapeInterval
 
-        let seeds = options.seeds ?? Scenario.scrapeSeeds
+        let seeds = options.seeds ?? 1...1
         guard seeds.count <= 1_000 else { throw CommandError("-seeds: must be at most 1000 seeds") }
 
         let reports = try ReportFiles(call, json: \OutageTest.json, html: \.html, junit: \.junit)
@@ -145,7 +147,8 @@ struct AlertTestCommand {
             isCancelled: runtime.isCancelled
         )
         let result = Result { [monitor, options] in
-            try ProgressReporter.show(Progress(total: options.outages.count * seeds.count, unit: "run")) { reporter in
+            let total = options.outages.count { !$0.isHealthy } * seeds.count
+            return try ProgressReporter.show(Progress(total: total, unit: "run")) { reporter in
                 try runtime.handlingSignals {
                     try OutageTest(monitor, options, with: runner, progress: reporter.record)
                 }
@@ -173,11 +176,11 @@ struct AlertTestCommand {
         parts += rules.map { paragraphs(about: $0, in: test) } ?? []
         parts.append(test.warnings.map { "Warning: " + $0 })
 
-        if test.rows.count == 1 {
-            parts.append([test.rows[0].shown.description])
-        } else if let row = test.rows.first(where: \.shown.verdict.isFailure)
-            ?? test.rows.first(where: { !$0.shown.passed })
-        {
+        let outages = test.rows.filter { !$0.outage.isHealthy }
+        let rows = test.rows.filter(\.isApplicable)
+        if outages.count <= 1, let row = test.rows.last {
+            parts.append(row.isApplicable ? [row.shown.description] : [])
+        } else if let row = rows.first(where: \.shown.verdict.isFailure) ?? rows.first(where: { !$0.shown.passed }) {
             parts.append(["To see the events of an outage: " + row.shown.command])
         }
         return parts.filter { !$0.isEmpty }.map { $0.joined(separator: "\n") }.joined(separator: "\n\n")

@@ -33,9 +33,10 @@ struct AlertTestCommandTests {
         let rules = Self.down + ", {alert: Never, expr: up == 0, for: 4m}"
         let outcome = try await run("a.yml -only dead-server,election -seed 1 -report a.html", rules: rules)
         expectEqual(outcome.verdict, .passed, "\(outcome)")
-        expect(outcome.output, contains: #"dead-server  page     PASS  Down{instance="s3:8500"} after 1m17s"#)
-        expect(outcome.output, contains: "election     silence  PASS  no page")
-        expect(outcome.output, contains: "a control run without the outage")
+        expect(outcome.output, contains: "healthy cluster  silence  PASS  no page")
+        expect(outcome.output, contains: #"dead-server      page     PASS  Down{instance="s3:8500"} after 1m24s"#)
+        expect(outcome.output, contains: "election         silence  PASS  no page")
+        expect(outcome.output, contains: "The cluster had a little traffic")
         expect(outcome.output, contains: "These alerts never fired:\n  Never\n")
 
         let html = String(decoding: folder.content("a.html"), as: UTF8.self)

@@ -13,6 +13,8 @@ extension AlertTestCommandTests {
     private static let page = "{alert: Page, expr: sum(up) < 1, labels: {severity: critical}}"
     private static let routed =
         "{alert: Down, expr: up == 0, for: 30s, labels: {page: true}}, {alert: Blip, expr: up == 0}"
+    private static let wrongUnit =
+        "{alert: Slow, expr: 'rate(consul_kvs_apply_sum[2m]) / rate(consul_kvs_apply_count[2m]) > 0.5'}"
     private static let sixHours = "{alert: Slow, expr: 'avg_over_time(up[6h]) < 0.5'}"
     /// Prometheus accepts this expression, but it is nested too deeply for us.
     private static let unreadable = String(repeating: "(", count: 70) + "x" + String(repeating: ")", count: 70)
@@ -25,7 +27,7 @@ extension AlertTestCommandTests {
         arguments: [
             // An alert that fires is not yet a page.
             ("-only dead-server -exporter", critical, .failed, "but group_wait is 30s"),
-            ("-only dead-server -exporter -group-wait 0s -interval 5s -seed 1", critical, .passed, "Node{node="),
+            ("-only dead-client -exporter -group-wait 0s -interval 5s", critical, .passed, "Node{node="),
             ("-only election -exporter", "{alert: A, expr: consul_raft_peers < 3}", .passed, "no page"),
             (
                 "-only dead-server -seed 1 -severity critical", down + ", " + page, .failed,
@@ -34,14 +36,15 @@ extension AlertTestCommandTests {
             ("-only dead-server,election -seed 1 -group-wait 0s -page-if page=true", routed, .passed, "PASS  Down"),
             ("-only dead-server -seed 1 -page-if page=true -page-if team=db", routed, .failed, "without the label"),
             ("-only election -seed 1 -page-if pgae=true", routed, .inconclusive, #"has pgae="true""#),
-            // Only some moments are unlucky.
-            ("-only election -group-wait 0s", "{alert: A, expr: up == 0}", .failed, " of 4 runs"),
+            // Only some moments are unlucky, and the first seed has one of them.
+            ("-only election -group-wait 0s", "{alert: A, expr: up == 0}", .failed, "after 10s"),
+            ("-only election -group-wait 0s -seeds 4", "{alert: A, expr: up == 0}", .failed, " of 4 runs"),
             // Late, and missing
             (
                 "-only dead-server -seed 1", "{alert: A, expr: up == 0, for: 5m}", .failed,
-                "after 5m47s, and the limit is 2m"
+                "after 5m54s, and the limit is 2m"
             ),
-            ("-only dead-server -seed 1 -deadline 6m", "{alert: A, expr: up == 0, for: 5m}", .passed, "after 5m47s"),
+            ("-only dead-server -seed 1 -deadline 6m", "{alert: A, expr: up == 0, for: 5m}", .passed, "after 5m54s"),
             ("-only dead-client -seed 1", down, .failed, "no page within 10m"),
             (
                 "-only dead-server -seed 1", "{alert: A, expr: 'avg_over_time(up[15m]) < 0.1'}", .failed,
@@ -49,11 +52,15 @@ extension AlertTestCommandTests {
             ),
             // The cause
             ("-only dead-client -seed 1", "{alert: A, expr: up >= 1}", .failed, "no page within"),
-            ("-only election -seed 1", "{alert: A, expr: up >= 1}", .failed, "before it began"),
             (
                 "-only election -seed 1", down + ", {alert: Watchdog, expr: vector(1)}", .passed,
                 "no metric of Consul: Watchdog"
             ),
+            // The cluster has traffic.
+            ("-only deployment -disable-hostname", wrongUnit, .failed, "healthy cluster  silence  FAIL  Slow{"),
+            // Without the exporter, no request of Prometheus needs the lost rights.
+            ("-only token-without-rights", down, .passed, "SKIP  doesn't apply"),
+            ("-only token-without-rights -exporter", down, .failed, "no page within"),
             // Gaps
             ("-only election -seed 1", down + ", " + sixHours, .inconclusive, "add -skip Slow"),
             ("-only election -seed 1 -skip Slow", down + ", " + sixHours, .passed, "no page"),
@@ -113,6 +120,20 @@ extension AlertTestCommandTests {
         """
     }
 
+    /// It looks at the leader every three minutes, and runs another command every 20 seconds.
+    private static func slow(beside command: String = "true") -> String {
+        """
+        receiver "pager" {}
+        program "monitor" {
+          command = <<END
+        while sleep 20; do \(command) > /dev/null; done &
+        while :; do curl -s localhost:8500/v1/status/leader | grep -q 8300 || curl -sd down pager; sleep 180; done
+        END
+        }
+
+        """
+    }
+
     private static let acls =
         #"config { acl { enabled = true  default_policy = "deny"  tokens { initial_management = "root"  agent = "root" } } }"#
 
@@ -137,19 +158,26 @@ extension AlertTestCommandTests {
             ("dead-client", script.replacing(#""sh", "page.sh""#, with: #""cat", "missing""#), .failed, "No such file"),
             // The pager's name resolves while the monitor's own agent is down.
             ("rolling-restart", poller(heartbeat: "switch"), .failed, "blind to pager"),
-            ("dead-client", poller(), .failed, "also comes in a control run"),
-            ("lost-quorum,token-without-rights,deleted-token", poller(), .passed, "blind to pager"),
+            ("dead-client", poller(), .failed, "say which calls are pages"),
+            ("lost-quorum,token-without-rights,deleted-token", poller(heartbeat: "switch"), .passed, "blind to pager"),
+            // The outage begins at the worst moment, even if a faster loop runs beside the slow one.
+            ("lost-quorum", slow(), .failed, "late: down to pager after 3m"),
+            ("lost-quorum", slow(beside: "curl -s localhost:8500/v1/agent/self"), .failed, "late: down to pager"),
+            ("token-without-rights,deleted-token", slow(), .passed, "2 outages: 2 skipped"),
+            // Its results are only filtered once a check fails.
+            ("token-without-rights", script, .failed, "no page within"),
+            ("token-without-rights", slow(beside: "getent hosts web.service.consul"), .failed, "no page within"),
             (
                 "election",
-                #"receiver "pager" {} program "m" { command = "curl consul.example; sleep 999; curl pager; sleep 9999" }"#,
+                #"receiver "pager" {} program "m" { command = "curl consul.example; sleep 99; curl pager; sleep 9999" }"#,
                 .inconclusive, "without any step"
             ),
             ("deleted-token", poller(heartbeat: "switch") + #"datacenters = "dc1=3,dc2=1""#, .passed, "blind to pager"),
             (
-                "dead-server", script.replacing(#""page.sh""#, with: #""-c", "curl -sd \"$(date) fine\" slack""#),
+                "dead-server", script.replacing(#""page.sh""#, with: #""-c", "curl -sd fine slack""#),
                 .passed, "same call as before the scenario began"
             ),
-            ("deployment", poller(), .failed, "before it began"),
+            ("deployment", poller(), .failed, "healthy cluster  silence  FAIL  alive"),
             ("deployment", poller(heartbeat: "switch"), .passed, "no page"),
             ("deleted-token", poller(token: "unknown", heartbeat: "switch"), .inconclusive, "denied before the outage"),
             ("deleted-token", poller(token: "root", heartbeat: "switch") + acls, .inconclusive, "token is unknown"),
@@ -159,7 +187,7 @@ extension AlertTestCommandTests {
         let script =
             #"grep -q critical && curl -s -d '{"text":"a check is critical"}' https://hooks.slack.com/services/a"#
         folder.write(Array(script.utf8), to: "page.sh")
-        let outcome = try await run("a.hcl -seed 1 -only " + outages, monitor: monitor)
+        let outcome = try await run("a.hcl -seed 1 -warm-up 1m -only " + outages, monitor: monitor)
         expectEqual(outcome.verdict, verdict, "\(outcome)")
         expect(outcome.output + outcome.errors, contains: text)
     }
@@ -255,11 +283,36 @@ extension AlertTestCommandTests {
         expect(outcome.output + outcome.errors, contains: text)
     }
 
-    @Test(arguments: [("88s", 16), ("2m", 4)])
-    func pageThatOnlyJustComesInTime_getsFurtherSeeds(deadline: String, count: Int) async throws {
-        let outcome = try await run("a.yml -only dead-server -json -deadline " + deadline)
+    @Test(arguments: [
+        ("dead-server -deadline 90s", 16), ("dead-server", 1), ("election -group-wait 0s", 4), ("election", 1),
+    ])
+    func resultWithinOnePauseOfChanging_getsFurtherSeeds(flags: String, count: Int) async throws {
+        let outcome = try await run("a.yml -json -only " + flags)
         let report = try require(JSONValue.reading(Array(outcome.output.utf8)), "\(outcome)")
-        expectEqual(report.list("outages").first?.list("runs").count, count)
+        expectEqual(report.list("outages").last?.list("runs").count, count)
+    }
+
+    @Test func alertThatAlwaysFires_onlyFailsTheHealthyCluster() async throws {
+        let rules = Self.down + ", {alert: Always, expr: up >= 0}"
+        let outcome = try await run("a.yml -json -only dead-server,election,deployment", rules: rules)
+        let rows = try require(JSONValue.reading(Array(outcome.output.utf8)), "\(outcome)").list("outages")
+        expectEqual(rows.map { $0.text("verdict") }, ["failed", "passed", "passed", "passed"])
+        expectEqual(rows.first?.text("outage"), "healthy cluster")
+        expect(rows[1].text("reason"), contains: "Down{")
+    }
+
+    @Test(
+        arguments: [
+            (#"load "lookups" { resolvers = 1  service = "web"  rate = "1/m" }"#, .passed, "your loads: lookups"),
+            // The traffic has a token.
+            (acls, .failed, "Slow{"),
+        ] as [(String, CommandVerdict, String)]
+    )
+    func traffic_followsTheMonitorsFile(blocks: String, verdict: CommandVerdict, text: String) async throws {
+        let monitor = #"prometheus { rules = ["a.yml"] } "# + blocks
+        let outcome = try await run("a.hcl -disable-hostname -only deployment", rules: Self.wrongUnit, monitor: monitor)
+        expectEqual(outcome.verdict, verdict, "\(outcome)")
+        expect(outcome.output, contains: text)
     }
 
     @Test func jobWithoutItsMetricsPath_getsAWarning() async throws {

@@ -45,60 +45,51 @@ struct ReceiverTests {
         expectEqual(run.verdict.name, verdict, "\(run)")
     }
 
-    @Test(arguments: [("k", "passed"), ("other", "failed")])
-    func call_onlyCounts_ifItsStepHasCausedIt(key: String, verdict: String) throws {
+    @Test(arguments: [("calls of pager", "passed"), ("pages", "inconclusive")])
+    func callOfAnotherStep_isACall_butNoCertainPage(measure: String, verdict: String) throws {
         let text = """
             servers = 1
             receiver "pager" {}
-            step "write" { at = "1s"  put = "\(key)"  value = "new" }
+            step "write" { at = "1s"  put = "other" }
             step { at = "5s"  put = "k" }
-            expect { after = "write"  that = "calls of pager >= 1"  within = "10s" }
+            expect { after = "write"  that = "\(measure) >= 1"  within = "10s" }
             """
         let run = try Scenario(parsing: Self.watch + "\n" + text).run()
         expectEqual(run.verdict.name, verdict, "\(run)")
-        expect(run.description, contains: #"in a control run without the step "write""#)
     }
 
-    @Test(arguments: [("{}", 1, "passed"), ("{}", 2, "failed"), ("{ pages = false }", 2, "passed")])
-    func lowerLimit_onlyCountsTheCallsOfItsStep_ifTheReceiverPages(
-        fields: String,
-        count: Int,
-        verdict: String
-    ) throws {
+    @Test(arguments: [("web", "passed"), ("idle", "failed")])
+    func pageOfAWatch_onlyCounts_ifItsStepAddsAFailingCheck(service: String, verdict: String) throws {
         let text = """
-            servers = 1
-            receiver "pager" \(fields)
-            step "write" { at = "1s"  put = "k"  value = "new" }
-            step { at = "50s"  put = "k" }
-            expect { after = "write"  that = "calls of pager >= \(count)"  within = "1m" }
+            config {
+              watches = [{
+                type = "checks"  state = "critical"  handler_type = "http"  filter = "ServiceName != idle"
+                http_handler_config { path = "http://pager/" }
+              }]
+            }
+            receiver "pager" {}
+            instances "web" { count = 1 }
+            instances "api" { count = 1 }
+            instances "idle" { count = 1 }
+            step "loss" { at = "1s"  crash = "\(service)"  for = "1m" }
+            step { at = "1s"  crash = "api"  for = "1m" }
+            expect { during = "loss"  that = "pages >= 1" }
             """
-        let run = try Scenario(parsing: Self.watch + "\n" + text).run()
+        let run = try Scenario(parsing: text).run()
         expectEqual(run.verdict.name, verdict, "\(run)")
+        expect(run.description, contains: #"in a control run without the step "loss""#)
     }
 
     @Test(arguments: [
-        ("127.0.0.3 is down", "127.0.0.6 is down", 1), ("web-1 is down", "web-2 is down", 1),
-        ("up at 2026-01-05T10:00:00Z, load 0.5", "up at 2026-01-05T10:00:07Z, load 1", 0),
+        (message("firing"), true), (#"{"attachments":[{"title":"[FIRING:1] A (c2)"}]}"#, true),
+        (#"{"payload":{"custom_details":{"firing":"Labels:\n - alertname = A\nSource: a"}}}"#, true),
+        (#"[{"Node":"c2","CheckID":"serfHealth","Status":"critical"}]"#, true),
+        (#"[{"Key":"a"}]"#, false), (#"{"text":"c2 is down"}"#, false), ("c2 is down", false),
     ])
-    func callOfAControlRun_isTheSame_ifOnlyItsMeasurementsDiffer(control: String, own: String, remaining: Int) throws {
-        let calls = try [control, own].map { text in
-            let request = try require(Request(method: "POST", target: "/", headers: [], body: Array(text.utf8)))
-            return Page(request, body: nil, to: "pager", at: .simulationStart)
-        }
-        expectEqual(calls.subtracting([calls[0]], from: .simulationStart).count, remaining)
-    }
-
-    @Test(arguments: [
-        ("up 9624s745", "up pofqoncb", 0), ("up pofqoncb", "up a624s745", 0), ("up INC-GW3SIE", "up INC-GWDSIE", 0),
-        ("up 9624s745", "down pofqoncb", 1), ("up 9624s745", "up but failing a624s745", 1), ("up", "down", 1),
-        ("[FIRING:1] PeersLow", "[FIRING:1] NoLeader", 1),
-    ])
-    func callOfAControlRun_isTheSame_ifOnlyItsIDDiffers(control: String, own: String, remaining: Int) throws {
-        let calls = try [(control, 0), (own, 60)].map { text, time in
-            let request = try require(Request(method: "POST", target: "/", headers: [], body: Array(text.utf8)))
-            return Page(request, body: nil, to: "pager", at: .simulationStart + .seconds(time))
-        }
-        expectEqual([calls[1]].subtracting([calls[0]], from: .simulationStart).count, remaining)
+    func call_hasLabels_onlyInAKnownFormat(body: String, hasLabels: Bool) throws {
+        let request = try require(Request(method: "POST", target: "/", headers: [], body: Array(body.utf8)))
+        let call = Page(request, body: JSONValue.reading(request.body), to: "pager", at: .simulationStart)
+        expectEqual(!call.subjects.isEmpty, hasLabels)
     }
 
     @Test func watch_losesItsCall_whileTheReceiverIsDown() throws {

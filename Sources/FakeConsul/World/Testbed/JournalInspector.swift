@@ -97,12 +97,12 @@ package final class JournalInspector {
         package let start: Instant
         /// Nil while it has no response.
         package let end: Instant?
-        /// True if ACLs have denied it, or have hidden some of its results.
+        /// True if ACLs have denied it, or have hidden some of its results. DNS doesn't tell, so any error counts.
         package let isRestricted: Bool
     }
 
     /// All requests to agents that the journal still has, without those of simulated clients. They include those of
-    /// watches, of the simulated Prometheus and exporter, and of the scenario's own steps.
+    /// the simulated Prometheus and exporter, and of the scenario's own steps.
     package var monitorRequests: [MonitorRequest] {
         let records = cluster.journal.after(0).filter {
             $0.agent < Instance.first && ($0.isOwn || $0.client != Request.inProcessAddress)
@@ -113,6 +113,7 @@ package final class JournalInspector {
                 start: record.at,
                 end: record.endedAt,
                 isRestricted: record.status == 403 || record.isFiltered || record.missingPermission != nil
+                    || record.dnsCode.map { $0 != 0 } == true
             )
         }
     }

@@ -71,6 +71,10 @@ package struct AlertSummary: Sendable {
     package var longestRange: (time: Duration, rule: String)?
     /// The longest `for` among its rules.
     package var longestFor = Duration.zero
+    /// The longest time between two evaluations of a rule.
+    package var longestInterval = Duration.zero
+    /// The least time for which any alert would have had to be active for longer in order to page; nil if unknown.
+    package var marginOfSilence: Duration?
     /// The charts of an HTML report; empty if there is none.
     package var charts: [JSONValue] = []
 

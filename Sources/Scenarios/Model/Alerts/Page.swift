@@ -9,19 +9,13 @@ package struct Page: Sendable {
     package var until: Instant
     /// A few words about its subject, such as `NodeDown{node="c2"}`.
     let name: String
-    /// The hashes of the things that it reports. They are the same in another run that reports the same.
+    /// The hashes of the labels of each alert or check that it reports; empty for a call in a monitor's own words.
     let subjects: Set<Int>
     var receiver: String?
-    /// The hash of its words, without those that may be random IDs; nil if its format is known.
-    fileprivate var shape: Int?
-    /// The words of a short call whose format is unknown.
-    fileprivate var words: [Substring] = []
     /// False for a call that only says that nothing is wrong, or that resolves or acknowledges a problem.
     var reportsProblem = true
-    /// True if its receiver got the same call during the setup, apart from its timestamps.
+    /// True if its receiver got the same call during the setup.
     var repeatsSetup = false
-    /// True if it is the first page of an alert that was already firing in the computed past.
-    package var hasAlwaysFired = false
     /// The labels of the alerts in a message of Alertmanager.
     fileprivate var alerts: (firing: [[String: String]], resolved: [[String: String]]) = ([], [])
     /// The group in Alertmanager's default title, such as `[FIRING:2] NodeDown`, and its number of firing alerts.
@@ -43,11 +37,6 @@ package struct Page: Sendable {
         alerts.firing.contains { $0["alertname"] == alert } || name.split(separator: " ").contains(alert[...])
     }
 
-    /// True if its format is unknown, so that its subject may also contain a random ID.
-    var isOpaque: Bool { shape != nil }
-    /// True if it is a call in a monitor's own words.
-    var isFreeText: Bool { isOpaque && alerts.firing.isEmpty && group == nil }
-
     /// The name with the receiver.
     var text: String { name + (receiver.map { " to " + $0 } ?? "") }
 
@@ -65,7 +54,6 @@ package struct Page: Sendable {
 }
 
 extension Page {
-    private static let maxComparedBytes = 1_000
     /// The fields with a title in the messages of PagerDuty, Slack, Opsgenie and others.
     private static let titleFields = [
         "payload.summary", "description", "attachments.0.title", "title", "summary", "message", "text", "content",
@@ -96,11 +84,14 @@ extension Page {
             let (labels, resolved) = Self.alerts(in: body, withText: title)
             let named = labels.isEmpty ? resolved : labels
             let name = named.isEmpty ? words.joined(separator: " ").shortened(to: 60) : Self.name(ofAlerts: named)
-            let allWords = (request.target + text).split { !$0.isLetter && !$0.isNumber && !"._-".contains($0) }
-            let subject = allWords.filter(Self.isSubject)
-            self.init(at: time, name: name, series: [subject.joined(separator: " ")])
-            shape = subject.filter { !Self.mayBeID($0) }.joined(separator: " ").hashValue
-            self.words = text.utf8.count <= Self.maxComparedBytes ? allWords : []
+            let group = labels.isEmpty ? Self.group(inTitle: title) : nil
+            // Alertmanager's default title has the values of the labels that its alerts share.
+            let series =
+                labels.map { "\($0.sorted(by: <))" } + (group == nil ? [] : [title])
+                + checks.filter { $0["CheckID"] != nil && $0.text("Status") != "passing" }.map { check in
+                    ["Node", "CheckID", "Status"].map { check.text($0) }.joined(separator: " ")
+                }
+            self.init(at: time, name: name, series: series)
 
             let isResolved =
                 ["event_action", "event_type"].contains { ["resolve", "acknowledge"].contains(body?.text($0)) }
@@ -113,7 +104,7 @@ extension Page {
                     false
                 }
             alerts = (labels, resolved)
-            group = labels.isEmpty ? Self.group(inTitle: title) : nil
+            self.group = group
             reportsProblem = !isResolved && !isHealthy && body != .null && (resolved.isEmpty || !labels.isEmpty)
         }
         self.receiver = receiver
@@ -146,17 +137,6 @@ extension Page {
         }
         .filter { $0["alertname"] != nil }
     }
-
-    /// Returns false for a time, an index or a measurement, but true for an address, or a name such as `web-2`.
-    private static func isSubject(_ word: Substring) -> Bool {
-        word.first?.isLetter == true || IPAddress(String(word)) != nil
-    }
-
-    /// Some names look the same, such as `NodeDown` or `server-1`.
-    private static func mayBeID(_ word: Substring) -> Bool {
-        let hasMixedCase = word.dropFirst().contains(where: \.isUppercase) && word.contains(where: \.isLowercase)
-        return word.count >= 6 && (hasMixedCase || word.contains(where: \.isNumber) || word.allSatisfy(\.isHexDigit))
-    }
 }
 
 extension [Page] {
@@ -183,52 +163,5 @@ extension [Page] {
             return call.reportsProblem && !onlyResolves
         }
         return (certain, ambiguous)
-    }
-
-    /// Returns the pages that a control run lacks.
-    ///
-    /// - Parameter start: the time from which the two runs can differ.
-    func subtracting(_ control: [Page], from start: Instant) -> [Page] {
-        let (own, others) = (filter { $0.until >= start }, control.filter { $0.until >= start })
-        let known = Set(others.flatMap(\.subjects))
-        var remaining = own.filter { !$0.subjects.isSubset(of: known) }
-
-        // Both runs draw the same random IDs, but a step can change which call gets which.
-        let ownCalls = Dictionary(grouping: own, by: \.subjects)
-        let counts = Dictionary(control.map { ($0.subjects, 1) }, uniquingKeysWith: +)
-        for other in others where !remaining.isEmpty {
-            let twins = ownCalls[other.subjects] ?? []
-            guard let shape = other.shape, !twins.contains(where: { $0.isNear(other, within: .seconds(1)) }) else {
-                continue
-            }
-
-            let (hasID, isRepeated) = (other.subjects != [shape], counts[other.subjects] != 1)
-            let isName = !other.isFreeText || hasID && isRepeated && !twins.isEmpty
-            // An ID that looks like a word gives a call another text in each run, but about the same time.
-            let mayHideID = !hasID && !isRepeated && twins.isEmpty
-            let match = remaining.firstIndex {
-                !isName && ($0.shape == shape || $0.differsOnlyInIDs(from: other))
-                    || mayHideID && $0.isNear(other, within: .seconds(30))
-            }
-            if let match {
-                remaining.remove(at: match)
-            }
-        }
-        return remaining
-    }
-}
-
-extension Page {
-    /// An ID can consist of letters by chance. It then still has the place and the length of the other call's ID.
-    fileprivate func differsOnlyInIDs(from other: Page) -> Bool {
-        !words.isEmpty
-            && words.elementsEqual(other.words) { a, b in
-                a == b || !Self.isSubject(a) && !Self.isSubject(b)
-                    || a.count == b.count && (Self.mayBeID(a) || Self.mayBeID(b))
-            }
-    }
-
-    fileprivate func isNear(_ other: Page, within distance: Duration) -> Bool {
-        max(at - other.at, other.at - at) <= distance
     }
 }

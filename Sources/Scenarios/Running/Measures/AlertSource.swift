@@ -17,7 +17,7 @@ final class AlertSource: PagingSource {
     /// A page for each period in which a series has fired.
     var pages: [Page] { run.alerts?.firings(of: selector) ?? [] }
     var latest: Sample { Sample(count: pages.count { $0.until == .latest }) }
-    var series: Series { Series(pages, areAlerts: true, in: run.timeSoFar) }
+    var series: Series { Series(alerts: pages, in: run.timeSoFar) }
 
     /// Silence only counts if an alert was possible, and a missing alert only if the simulation could have caused it.
     func gaps(for expectation: Expectation, in window: Window) -> [Gap] {

@@ -2,7 +2,7 @@
 
 import FakeConsul
 
-/// A source whose samples count pages, so that a control run can tell which of them a step has caused.
+/// A source whose samples count pages, calls or alerts.
 protocol PagingSource: SeriesSource {
     /// The pages so far, in order.
     var pages: [Page] { get }
@@ -38,10 +38,10 @@ final class CallSource: PagingSource {
             + warningOfEarlyPass(of: expectation, in: window)
     }
 
-    /// A heartbeat needs no cause, so no control run notices that the first one has come before all steps.
+    /// A count of calls has no control run, which would notice that a call has come before all steps.
     private func warningOfEarlyPass(of expectation: Expectation, in window: Window) -> [Gap] {
         let count = pages.count { $0.at < run.startedAt && window.counts($0.at - run.startedAt) }
-        guard !run.scenario.countsPages(condition), !run.scenario.steps.allSatisfy(\.action.isWait),
+        guard !run.scenario.steps.allSatisfy(\.action.isWait),
             !expectation.acceptsZero, !expectation.hasUpperLimit, expectation.accepts(Double(count))
         else { return [] }
 
@@ -189,7 +189,7 @@ extension RunningScenario {
 
     /// A control run can't leave out the setup, and the time of the setup's pages means nothing.
     func lackOfStep(for expected: ResolvedScenario.ExpectedCondition) -> [Gap] {
-        guard scenario.countsPages(expected.condition), expected.expectation.needsEvent, !scenario.given.isEmpty,
+        guard expected.condition.measure == .pages, expected.expectation.needsEvent, !scenario.given.isEmpty,
             scenario.steps.allSatisfy(\.action.isWait), programs?.command == nil, faultFilter == nil
         else { return [] }
 

@@ -58,7 +58,7 @@ final class ReceiverLog {
         let response = crashCount > 0 ? .text("the receiver is down", .serviceUnavailable) : receiver.response
         let text = "\(request.method.name) \(request.target) " + String(decoding: request.body, as: UTF8.self)
         guard isCounting else {
-            setupCalls.formUnion(setupCalls.count < Self.maxEvents ? [Self.hashWithoutTimes(text)] : [])
+            setupCalls.formUnion(setupCalls.count < Self.maxEvents ? [text.hashValue] : [])
             return response
         }
 
@@ -70,7 +70,7 @@ final class ReceiverLog {
 
         let body = JSONValue.reading(request.body)
         var call = Page(request, body: body, to: name, at: time)
-        call.repeatsSetup = !setupCalls.isEmpty && setupCalls.contains(Self.hashWithoutTimes(text))
+        call.repeatsSetup = setupCalls.contains(text.hashValue)
         guard crashCount == 0 else {
             rejections += call.reportsProblem && rejections.count < Self.maxEvents ? [time] : []
             return response
@@ -85,14 +85,6 @@ final class ReceiverLog {
             selected[condition.text, default: []].append(call)
         }
         return response
-    }
-
-    /// Leaves out the words that look like `13:10:05` or like a Unix time.
-    private static func hashWithoutTimes(_ text: String) -> Int {
-        text.split { " \",=&".contains($0) }.filter { word in
-            let isClockTime = word.count { $0 == ":" } >= 2 && word.contains(where: \.isNumber)
-            return !isClockTime && word.drop { !$0.isNumber }.prefix(while: \.isNumber).count < 10
-        }.hashValue
     }
 
     func calls(for condition: Condition) -> [Page] {
