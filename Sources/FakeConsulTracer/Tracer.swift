@@ -163,6 +163,10 @@ final class Tracer: ProgramHost {
         try simulation.serve(at: host, handler)
     }
 
+    func redirect(_ address: VirtualAddress, to redirection: Redirection) {
+        network.redirections[address] = redirection
+    }
+
     func terminateAll(_ done: @escaping () -> Void) {
         for program in programs {
             program.kill()

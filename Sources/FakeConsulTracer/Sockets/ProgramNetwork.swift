@@ -9,10 +9,13 @@ import FakeConsulLibC
 /// The ports of the programs' machines, and their way into the simulated network.
 final class ProgramNetwork {
     let simulated: ClientNetwork
+    var redirections: [VirtualAddress: Redirection] = [:]
 
     private unowned let tracer: Tracer
     private var portCount = 0
     private var listenerCount = 0
+    /// For each TCP port, the machines on which a program has listened there, and whether only at localhost.
+    private var servers: [Int: [(agent: Int, isLocal: Bool)]] = [:]
     /// The addresses that have refused a program, with the first time. A server may still start there.
     private var refusedAddresses: [VirtualAddress: Instant] = [:]
     /// The user's own Unix sockets that programs have tried to reach.
@@ -83,6 +86,13 @@ final class ProgramNetwork {
         return own.contains(address.host)
     }
 
+    func recordServer(at address: VirtualAddress, of agent: Int) {
+        let server = (agent: agent, isLocal: address.host == VirtualAddress.localhost)
+        if servers[address.port]?.contains(where: { $0 == server }) != true {
+            servers[address.port, default: []].append(server)
+        }
+    }
+
     func nextListenerID() -> Int {
         listenerCount += 1
         return listenerCount
@@ -103,6 +113,28 @@ final class ProgramNetwork {
 
         let isOutside = IPAddress(address.host)?.isLoopback != true
         return VirtualAddress(host: VirtualAddress.localhost, port: isOutside ? simulated.dnsPort ?? 53 : 53)
+    }
+
+    /// Returns the address of the server that stands in for a destination; nil if there is none.
+    func server(standingInFor destination: VirtualAddress, for client: Int) -> VirtualAddress? {
+        switch redirections[destination] {
+        case nil:
+            return nil
+        case .port(let port, let agent):
+            return VirtualAddress(host: simulated.machine(of: agent).address, port: port)
+        case .program(let fallback):
+            // A program that has stopped must stay unreachable.
+            guard let servers = servers[destination.port] else { return fallback }
+
+            let remote = servers.first { !$0.isLocal }.map { simulated.machine(of: $0.agent).address }
+            let host = servers.contains { $0.agent == client } ? VirtualAddress.localhost : remote
+            return host.map { VirtualAddress(host: $0, port: destination.port) }
+        }
+    }
+
+    /// Returns the host name that the simulation has given an address, or else the address.
+    func name(of host: String) -> String {
+        simulated.declaredHosts.first { $0.address == host }?.name ?? host
     }
 
     func acceptTLS() -> TLSSession? {
@@ -143,7 +175,11 @@ final class ProgramNetwork {
     }
 
     private var missingServers: [VirtualAddress] {
-        refusedAddresses.keys.filter { !simulated.isInside($0) }.sorted { $0.text < $1.text }
+        refusedAddresses.keys.filter { address in
+            let hasStandIn = redirections[address] != nil && servers[address.port]?.contains { !$0.isLocal } == true
+            return !hasStandIn && !simulated.isInside(address)
+        }
+        .sorted { $0.text < $1.text }
     }
 
     var gaps: [String] { missingServers.filter { !Self.mayBeClosed($0) }.map(gap).unique }
@@ -160,10 +196,9 @@ final class ProgramNetwork {
     }
 
     private func gap(for address: VirtualAddress) -> String {
-        if let host = tracer.simulation.servedHost(at: address.host) {
-            return "the program sends mail to \(host), but a receiver only speaks HTTP and HTTPS"
+        guard let service = simulated.service(at: address.host) else {
+            return Self.gap(forServer: VirtualAddress(host: name(of: address.host), port: address.port).text)
         }
-        guard let service = simulated.service(at: address.host) else { return Self.gap(forServer: address.text) }
 
         return "the program calls \(service) at the port \(address.port), but its instances have another one: "
             + "use the port from Consul, or pass -instances \(service)=3:\(address.port)"

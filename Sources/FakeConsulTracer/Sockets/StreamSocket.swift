@@ -26,8 +26,11 @@ final class StreamSocket: InternetSocket {
     private var simulated: VirtualSocket?
     private var localPeer: StreamSocket?
     private var tls: TLSSession?
-    /// The host of the scenario's receiver that it is connected to, which speaks HTTP and HTTPS at every port.
+    /// The host of the scenario's receiver that it is connected to, which speaks HTTP, HTTPS and SMTP at every port.
     private var receiver: String?
+    /// Nil unless the receiver has greeted the program as a mail server.
+    private var mail: MailSession?
+    private var hasSentData = false
     private var mayStartTLS = false
     /// The bytes sent since the last pause. The simulated network has no flow control.
     private var sentCount = 0
@@ -35,6 +38,8 @@ final class StreamSocket: InternetSocket {
     private static let window = 4 << 20
     /// The first byte that a TLS client sends.
     private static let tlsHandshake: UInt8 = 22
+    /// An HTTP client speaks first. A client that has been silent for this long waits for a mail server's greeting.
+    private static let greetingDelay = Duration.seconds(1)
 
     override var isStream: Bool { true }
     override var wantsInput: Bool {
@@ -49,6 +54,7 @@ final class StreamSocket: InternetSocket {
         guard state == .unconnected else { throw SystemError(EINVAL) }
         try bindIfNeeded()
 
+        network.recordServer(at: simulatedAddress, of: agent)
         let id = network.nextListenerID()
         listenerID = id
         state = .listening
@@ -82,7 +88,13 @@ final class StreamSocket: InternetSocket {
         state = .connecting
         error = nil
 
-        var destination = network.destination(for: address)
+        let original = network.destination(for: address)
+        var destination = original
+        if let server = network.server(standingInFor: original, for: agent), localListener(at: original) == nil {
+            destination = server
+            mayStartTLS = server.port == network.simulated.agentPort
+        }
+
         if let listener = localListener(at: destination) {
             localPeer = listener.admit(local, at: address.host)
             localPeer?.localPeer = self
@@ -95,11 +107,11 @@ final class StreamSocket: InternetSocket {
             destination = VirtualAddress(host: destination.host, port: network.simulated.agentPort)
         }
 
-        // A mail client would wait for the server's greeting forever.
-        if let host = tracer.simulation.servedHost(at: destination.host), ![25, 465, 587].contains(destination.port) {
-            receiver = host
+        if tracer.simulation.servedHost(at: destination.host) != nil {
+            receiver = network.name(of: original.host)
             mayStartTLS = true
             destination = VirtualAddress(host: destination.host, port: 80)
+            tracer.testbed.after(Self.greetingDelay) { [weak self] in self?.greetIfSilent() }
         }
 
         simulated = network.simulated.connect(to: destination, as: program.owner) { [self] event in
@@ -163,8 +175,7 @@ final class StreamSocket: InternetSocket {
             while hasPadding, (try? takeInput())?.isEmpty == false {}
             hasPadding = false
         case .data(let bytes):
-            tls?.send(bytes)
-            deliver(tls?.takeOutput() ?? bytes)
+            reply(with: mail?.reply(toResponse: bytes) ?? bytes)
         case .eof:
             if let tls {
                 tls.sendCloseNotify()
@@ -186,6 +197,20 @@ final class StreamSocket: InternetSocket {
                 state = .unconnected
                 publishFailure()
             }
+        }
+    }
+
+    private func reply(with bytes: [UInt8]) {
+        tls?.send(bytes)
+        deliver(tls?.takeOutput() ?? bytes)
+    }
+
+    private func greetIfSilent() {
+        program.whenRunning { [self] in
+            guard state == .connected, !isClosed, !hasSentData, let receiver else { return }
+
+            mail = MailSession(of: receiver)
+            reply(with: MailSession.greeting(of: receiver))
         }
     }
 
@@ -225,6 +250,20 @@ final class StreamSocket: InternetSocket {
             return localPeer.receive(.data(bytes))
         }
         guard let simulated else { return receive(.failed(.reset)) }
+
+        hasSentData = true
+        if let (replies, calls) = mail?.receive(bytes, isEncrypted: tls != nil) {
+            mayStartTLS = mail?.awaitsTLS == true
+            calls.forEach { simulated.send(.data($0)) }
+            // This can be a callback of the TLS session, which must not be entered again.
+            return tracer.testbed.after(.zero) { [self] in
+                program.whenRunning { [self] in
+                    if !isClosed, !replies.isEmpty {
+                        reply(with: replies)
+                    }
+                }
+            }
+        }
 
         simulated.send(.data(bytes))
         sentCount += bytes.count

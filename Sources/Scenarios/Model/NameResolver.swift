@@ -38,9 +38,11 @@ struct NameResolver {
 
         for (index, receiver) in scenario.receivers.enumerated() {
             try claim([receiver.name.lowercased()], at: "receiver[\(index)]")
-            if let host = receiver.host, !known.insert(host).inserted {
-                let advice = "select its calls by a text or a field"
-                throw FakeConsulError("another receiver has this host; " + advice, field: "receiver[\(index)].host")
+            try scenario.checkSelection(ofReceiver: index)
+            if let host = receiver.host, scenario.receivers.firstIndex(where: { $0.host == host }) == index,
+                !known.insert(host).inserted
+            {
+                throw FakeConsulError("is already the name of a load or receiver", field: "receiver[\(index)].host")
             }
         }
         for (index, program) in scenario.programs.enumerated() {

@@ -65,7 +65,8 @@ extension ScenarioRun: CustomStringConvertible {
         let others = scenario.receivers.filter { receiver in
             !named.isEmpty && !named.contains { $0.measure == .pages ? receiver.pages : $0.subject == receiver.name }
         }
-        let all = record.notifications.filter { line in !others.contains { line.text.hasPrefix($0.name + " ") } }
+        let own = record.notifications.filter { line in !others.contains { line.text.hasPrefix($0.name + " ") } }
+        let all = own.isEmpty ? record.notifications : own
         let shown = all.filter { $0.at <= end }.suffix(8) + all.filter { $0.at > end }.prefix(4)
         let kinds = (scenario.alertRules == nil ? [] : ["alerts"]) + (scenario.receivers.isEmpty ? [] : ["calls"])
         let heading = "  The " + kinds.joined(separator: " and ")

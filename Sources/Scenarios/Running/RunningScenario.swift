@@ -32,6 +32,8 @@ package final class RunningScenario {
     private(set) lazy var settingsWithoutEffect = scenario.settingsWithoutEffect?.warning
     private(set) var programs: ProgramSet?
     let receivers: [ReceiverLog]
+    /// The calls that report a problem to a host, but that none of its receivers selects.
+    private(set) var unselectedCalls: [Page] = []
     private(set) var alerts: (any AlertEvaluator)?
     private(set) lazy var defaultEnd = DefaultEnd(of: self)
     /// These two observe the programs.
@@ -88,10 +90,8 @@ package final class RunningScenario {
         createdAt = testbed.now
         timeline = Timeline(testbed)
         receivers = resolved.scenario.receivers.map { ReceiverLog($0, for: resolved.conditions.map(\.condition)) }
-        for log in receivers {
-            for host in [log.name, log.receiver.host].compactMap({ $0 }) {
-                testbed.addWebhook(at: host) { [weak self] in self?.record($0, in: log) ?? Response() }
-            }
+        for host in receivers.map(\.name) + scenario.receiverHosts {
+            testbed.addWebhook(at: host) { [weak self] in self?.record($0, to: host) ?? Response() }
         }
 
         scenario.prometheusInspector?.prepare(testbed)
@@ -304,9 +304,18 @@ package final class RunningScenario {
         after(.seconds(1)) { [unowned self] in followAlerts() }
     }
 
-    func record(_ call: Request, in receiver: ReceiverLog) -> Response {
+    /// Passes a call to the receiver with this name, or else to the first receiver of this host that selects it.
+    func record(_ request: Request, to host: String) -> Response {
         defer { changed() }
-        return receiver.record(call, at: testbed.now)
+        if let log = receivers.first(where: { $0.name == host || $0.receiver.host == host && $0.selects(request) }) {
+            return log.record(request, at: testbed.now)
+        }
+
+        let call = Page(request, body: JSONValue.reading(request.body), to: host, at: testbed.now)
+        if call.reportsProblem, receivers[0].isCounting, hasRoom(forSamples: unselectedCalls.count) {
+            unselectedCalls.append(call)
+        }
+        return receivers.first { $0.receiver.host == host }?.receiver.response ?? Response()
     }
 
     func recordStart(ofStep number: Int) {
@@ -548,10 +557,7 @@ package final class RunningScenario {
     }
 
     private func inspectPrometheus() {
-        guard let inspector = scenario.prometheusInspector, let server = PrometheusServer(in: self) else {
-            return finish(with: nil)
-        }
-        inspector.summarize(server) { [self] in finish(with: nil, realAlerts: $0) }
+        summarizePrometheus { [self] in finish(with: nil, realAlerts: $0) }
     }
 
     /// Ends the run without a verdict, unless it has ended.
@@ -567,6 +573,9 @@ package final class RunningScenario {
         observer.onChange = {}
         if let realAlerts {
             history.addGaps(of: realAlerts, in: self)
+        }
+        if problem == nil {
+            history.explainMissingPages(in: self, alerts: realAlerts)
         }
         if faultFilter == nil {
             faultLog.gaps.forEach { recordDoubt("the faults", $0) }

@@ -277,13 +277,7 @@ struct LoadedRules: Sendable {
         if scenario.token.isEmpty {
             scenario.configuration = Self.withWorkingTokens(scenario.configuration)
         }
-        guard scenario.datacenters.isEmpty else { return scenario }
-
-        let names = scenario.copyOf.isEmpty ? options.scraping.datacenters : []
-        let sizes = names.map { options.scraping.clusterSize(for: scenario, servers: options.servers, in: $0) }
-        scenario.datacenters = zip(names, sizes).map { "\($0)=\($1.servers)+\($1.clients)" }.joined(separator: ",")
-        (scenario.servers, scenario.clients) = options.scraping.clusterSize(for: scenario, servers: options.servers)
-        return scenario
+        return options.scraping.addingAgents(to: scenario, servers: options.servers)
     }
 }
 

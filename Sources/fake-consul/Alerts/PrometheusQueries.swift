@@ -16,7 +16,7 @@ struct PrometheusQueries: PrometheusInspector {
 
     func summarize(_ server: PrometheusServer, completion: @escaping (AlertSummary?) -> Void) {
         let length = (server.period.upperBound - server.period.lowerBound).components.seconds + 1
-        let fired = #"count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[\#(length)s]))"#
+        let fired = #"min_over_time(timestamp(ALERTS{alertstate="firing"})[\#(length)s:1s])"#
         let query = "query?time=\(server.period.upperBound.seconds)&query=" + PercentEncoding.encodeQueryPart(fired)
         server.get(["rules", query]) { results in
             guard !results.contains(.null), let file = Self.ruleFile(in: results[0]) else { return completion(nil) }
@@ -24,12 +24,16 @@ struct PrometheusQueries: PrometheusInspector {
             let alerts = file.alerts.map { (rule: $0, inputs: RuleInputs(of: $0, in: file, scraping)) }
             var summary = AlertSummary()
             summary.names = file.alerts.map(\.name).unique
-            summary.fired = Set(results[1].list("result").compactMap { $0["metric"]?.text("alertname") })
+            summary.firings = results[1].list("result").compactMap(Self.firing).sorted { $0.at < $1.at }
+            summary.fired = Set(summary.firings.compactMap { $0.labels["alertname"] })
             for (rule, inputs) in alerts {
                 summary.notes[rule.name] = summary.notes[rule.name] ?? inputs.metricGaps(scraping).first
             }
 
             let ofConsul = alerts.filter(\.inputs.concernsConsul)
+            // A constant, as in a dead man's switch, says nothing about Consul.
+            let related = ofConsul.filter { !$0.rule.query.selectors.isEmpty }.map(\.rule.name)
+            summary.unrelated = Set(summary.names).subtracting(related)
             summary.longestRange = ofConsul.map { (time: $0.inputs.history, rule: $0.rule.name) }.max {
                 $0.time < $1.time
             }
@@ -46,6 +50,16 @@ struct PrometheusQueries: PrometheusInspector {
                 completion(summary)
             }
         }
+    }
+
+    /// Reads a series whose value is a time in seconds since 1970.
+    private static func firing(in series: JSONValue) -> (at: Instant, labels: [String: String])? {
+        guard let seconds = series.list("value").last.flatMap({ Double($0.text) }), (0..<9e9).contains(seconds) else {
+            return nil
+        }
+
+        let labels = Dictionary((series["metric"]?.members ?? []).map { ($0.name, $0.value.text) }) { $1 }
+        return (Instant(nanoseconds: 0) + .milliseconds(Int64(seconds * 1_000)), labels)
     }
 
     private static func ruleFile(in response: JSONValue) -> RuleFile? {

@@ -15,24 +15,23 @@ final class RuleLoader: Sendable {
     }
 
     @Sendable func addRules(to scenario: Scenario) throws -> Scenario {
+        var scenario = scenario
+        scenario.source.flags += call.all.filter { ["prometheus", "target"].contains($0.flag) }.map {
+            "-\($0.flag)=\($0.value)"
+        }
         guard scenario.usesAlerts else { return try Subcommand.inspectingPrometheus(of: scenario, call, cluster) }
 
         // `-vary` can change any of these.
         let settings = scenario.prometheus?.json.compact ?? ""
         let key =
             "\(scenario.path(of: "")) \(settings) \(scenario.configuration) \(scenario.consulVersion?.description ?? "")"
-        let rules = loaded { loaded in
+        let rules = loaded { [scenario] loaded in
             Result {
                 let rules = try loaded[key] ?? Subcommand.loadRules(of: scenario, call, cluster)
                 loaded[key] = rules
                 return rules
             }
         }
-
-        var scenario = try rules.get().added(to: scenario)
-        scenario.source.flags += call.all.filter { ["prometheus", "target"].contains($0.flag) }.map {
-            "-\($0.flag)=\($0.value)"
-        }
-        return scenario
+        return try rules.get().added(to: scenario)
     }
 }

@@ -225,16 +225,11 @@ final class ScrapeLog {
             }
 
             let note = job.assumedRoles.isEmpty ? "" : " (assumed targets)"
-            var lines = pool.discoveries.map { "discovery through \($0.settings.server) = \(describe($0.agent))" }
-            lines += pool.scrapers.prefix(Self.maxListedTargets).map { scraper in
-                let what =
-                    switch scraper.destination {
-                    case .agent(let agent): describe(agent)
-                    case .exporter(let agent): "consul_exporter for \(describe(agent))"
-                    case .unreachable: "not an agent's API, so always down"
-                    case .unknown: "unknown"
-                    }
-                return "\(scraper.target.address) = \(what)"
+            var lines = pool.discoveries.map {
+                "discovery through \($0.settings.server) = \(map.describe(.agent($0.agent)))"
+            }
+            lines += pool.scrapers.prefix(Self.maxListedTargets).map {
+                "\($0.target.address) = \(map.describe($0.destination))"
             }
             if pool.scrapers.count > Self.maxListedTargets {
                 lines.append("and \(pool.scrapers.count - Self.maxListedTargets) more")
@@ -250,10 +245,6 @@ final class ScrapeLog {
     func gap(inJob name: String) -> String? {
         guard coverage.gaps[name] == nil, coverage.mapping.isEmpty else { return coverage.gaps[name] }
         return pools.first { $0.job.name == name }.flatMap(gap).map { "job \(name): \($0)" }
-    }
-
-    private func describe(_ agent: Int) -> String {
-        "\(testbed.agents[agent].isServer ? "server" : "client agent") \(testbed.agents[agent].name)"
     }
 
     /// Returns true if a job only looks for the service `consul`, and drops its instances for their tags. No other

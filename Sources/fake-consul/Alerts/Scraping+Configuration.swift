@@ -74,6 +74,9 @@ extension Scraping {
         let alertmanagers = file["alerting"]?.list("alertmanagers") ?? []
         ignored +=
             alertmanagers.contains { $0["alert_relabel_configs"] != nil } ? ["alertmanagers.alert_relabel_configs"] : []
+        for (number, json) in alertmanagers.enumerated() {
+            self.alertmanagers.append(try Self.job(json, at: "alerting.alertmanagers[\(number)]", readFile))
+        }
         gaps = ignored.map { "\($0) is not simulated; test a configuration without it" }
         for label in alertRelabeling.flatMap(\.sources).unique where externalLabels[label]?.contains("$") == true {
             gaps.append(

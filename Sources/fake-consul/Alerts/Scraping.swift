@@ -73,6 +73,8 @@ struct Scraping: Sendable {
     var jobs: [Job]
     /// The jobs that scrape something else; nil if they are not known.
     var otherJobs: [Job]?
+    /// The entries of `alerting.alertmanagers`, which list their targets as jobs do.
+    var alertmanagers: [Job] = []
     /// What the user says that an address or a job is: an agent's name, a `Role`, `exporter` or `none`.
     var corrections: [String: String] = [:]
     /// The settings that can affect any alert, but are not simulated.

@@ -152,6 +152,17 @@ struct TargetMap {
             ?? .unknown("the cluster has no agent for \(target.address); change its size, or \(advice)")
     }
 
+    /// Describes a destination for a report.
+    func describe(_ destination: Destination) -> String {
+        switch destination {
+        case .agent(let agent):
+            "\(testbed.agents[agent].isServer ? "server" : "client agent") \(testbed.agents[agent].name)"
+        case .exporter(let agent): "consul_exporter for " + describe(.agent(agent))
+        case .unreachable: "not an agent's API, so always down"
+        case .unknown: "unknown"
+        }
+    }
+
     private func node(at address: TargetAddress, in datacenter: String?) -> Int? {
         let candidates = nodes.filter { datacenter == nil || testbed.agents[$0.agent].datacenter == datacenter }
         return address.isLocal ? nil : candidates.first { address.names($0.name) || $0.address == address.host }?.agent
@@ -238,6 +249,20 @@ extension Scraping {
 
         var seen: Set<String> = []
         return all.sorted { $0.rank < $1.rank }.filter { seen.insert($0.address).inserted }
+    }
+
+    /// Returns the scenario with an agent for each static target, unless it describes its datacenters itself.
+    ///
+    /// - Parameter servers: the number of servers that the user has set.
+    func addingAgents(to scenario: Scenario, servers: Int?) -> Scenario {
+        guard scenario.datacenters.isEmpty else { return scenario }
+
+        var scenario = scenario
+        let names = scenario.copyOf.isEmpty ? datacenters : []
+        let sizes = names.map { clusterSize(for: scenario, servers: servers, in: $0) }
+        scenario.datacenters = zip(names, sizes).map { "\($0)=\($1.servers)+\($1.clients)" }.joined(separator: ",")
+        (scenario.servers, scenario.clients) = clusterSize(for: scenario, servers: servers)
+        return scenario
     }
 
     /// Returns the size of a cluster that has an agent for each static target.

@@ -172,29 +172,45 @@ extension Subcommand {
         return lines.joined(separator: "\n")
     }
 
-    /// Returns a scenario that queries its real Prometheus at the end, if it has one.
+    /// Returns a scenario that has the targets of its real Prometheus and queries it at the end, if it has one.
     static func inspectingPrometheus(
         of scenario: Scenario,
         _ call: CommandCall,
         _ cluster: ClusterOptions
     ) throws -> Scenario {
-        guard scenario.runsPrometheus else { return scenario }
+        let isNamed = call.values["prometheus"] != nil || scenario.prometheus?.configurationFile != nil
+        let file = isNamed ? nil : scenario.configurationInPrometheusCommand
+        guard scenario.declaresPrograms, isNamed || file != nil || call.values["target"] != nil else { return scenario }
 
-        var scenario = scenario
-        let scraping = try scraping(of: call, cluster, in: scenario)
+        let scraping: Scraping
+        do {
+            scraping = try Self.scraping(of: call, cluster, in: scenario, defaultConfiguration: file)
+        } catch {
+            guard !isNamed, call.values["target"] == nil else { throw error }
+
+            // The command may create the file first, and Prometheus reports the file's mistakes itself.
+            scraping = try Self.scraping(of: call, cluster, in: scenario)
+        }
+
+        var scenario =
+            scraping.agentAddresses.isEmpty ? scenario : scraping.addingAgents(to: scenario, servers: cluster.servers)
         scenario.prometheusInspector = PrometheusQueries(scraping: scraping, keepsCharts: call.needsCharts)
         return scenario
     }
 
-    /// - Parameter scenario: the source of the settings that no flag has.
+    /// - Parameters:
+    ///   - scenario: the source of the settings that no flag has.
+    ///   - defaultConfiguration: the path of Prometheus's configuration if neither of them has one.
     private static func scraping(
         of call: CommandCall,
         _ cluster: ClusterOptions,
-        in scenario: Scenario? = nil
+        in scenario: Scenario? = nil,
+        defaultConfiguration: String? = nil
     ) throws -> Scraping {
         let own = scenario?.prometheus
         let hasExporter = call.isOn("exporter", byDefault: own?.scrapesExporter ?? false)
-        let configuration = call.values["prometheus"] ?? own?.configurationFile.flatMap { scenario?.path(of: $0) }
+        let ownConfiguration = own?.configurationFile.flatMap { scenario?.path(of: $0) }
+        let configuration = call.values["prometheus"] ?? ownConfiguration ?? defaultConfiguration
         var scraping: Scraping
         if let name = configuration {
             for flag in ["job", "scrape-clients"] where call.values[flag] != nil {

@@ -17,6 +17,8 @@ struct AlertTestCommand {
         "page-if", "severity", "group-wait", "interval", "prometheus", "target", "job", "exporter", "disable-hostname",
         "scrape-clients",
     ]
+    /// Those of them that also describe a real Prometheus.
+    private static let targetFlags = ["prometheus", "target"]
 
     private static let rowNames = (Outage.all + [.healthy]).map(\.name)
 
@@ -69,7 +71,9 @@ struct AlertTestCommand {
 
             monitor = rules.added(to: monitor)
             self.rules = rules
-        } else if let flag = Self.ruleFlags.first(where: { call.values[$0] != nil }) {
+        } else if let flag = Self.ruleFlags.first(where: { [monitor] in
+            call.values[$0] != nil && !(monitor.declaresPrograms && Self.targetFlags.contains($0))
+        }) {
             throw CommandError(
                 "-\(flag): only applies to rule files. Your monitor's own files decide what it sends. "
                     + "If a receiver reaches no person, give it pages = false"
@@ -140,7 +144,7 @@ struct AlertTestCommand {
         }
         let runtime = ProgramRuntime()
         let certificates =
-            monitor.startsProcesses ? try ProgramCertificates(for: cluster, hosts: monitor.receiverHosts) : nil
+            monitor.startsProcesses ? try ProgramCertificates(for: cluster, hosts: monitor.outsideHosts) : nil
 
         let runner = ScenarioRunner(
             runtime.scenarioEngine(inVirtualTimeWith: certificates),
@@ -173,7 +177,7 @@ struct AlertTestCommand {
 
     private func report(of test: OutageTest) -> String {
         var parts = [Terminal.table(test.table, gap: 2), [test.summary]] + listsOfAlerts(in: test)
-        parts += rules.map { paragraphs(about: $0, in: test) } ?? []
+        parts += rules.map { paragraphs(about: $0, in: test) } ?? [test.scrapeTargets]
         parts.append(test.warnings.map { "Warning: " + $0 })
 
         let outages = test.rows.filter { !$0.outage.isHealthy }
@@ -189,7 +193,7 @@ struct AlertTestCommand {
     private func listsOfAlerts(in test: OutageTest) -> [[String]] {
         guard let names = test.alertNames else {
             let note = "Prometheus did not list its rules at /api/v1/rules, so the alerts that never fired are unknown."
-            return monitor.runsPrometheus ? [[note]] : []
+            return monitor.prometheusInspector != nil ? [[note]] : []
         }
 
         func list(_ heading: String, _ names: [String]) -> [String] {

@@ -16,7 +16,7 @@ struct ProgramCertificates {
         "SSL_CERT_FILE", "CURL_CA_BUNDLE", "REQUESTS_CA_BUNDLE", "NODE_EXTRA_CA_CERTS",
     ]
 
-    /// - Parameter hosts: the outside hosts that receivers stand for. The certificate is also valid for them.
+    /// - Parameter hosts: the outside hosts that the simulation stands in for. The certificate is also valid for them.
     init(for cluster: ClusterOptions, hosts: [String] = []) throws {
         let datacenter = cluster.settings["datacenter"]?.text ?? "dc1"
         // They are valid in real time, and for any start of a scenario.

@@ -46,8 +46,8 @@ struct ScenarioCommand: Sendable {
         } else if hasProcesses {
             isVirtual = try ProgramRuntime.prepareVirtualTime(for: call, otherwise: "Programs run in real time.")
         }
-        let certificates =
-            isVirtual ? try ProgramCertificates(for: cluster, hosts: scenarios.flatMap(\.receiverHosts)) : nil
+        let hosts = isVirtual ? try scenarios.flatMap { try rules.addRules(to: $0).outsideHosts } : []
+        let certificates = isVirtual ? try ProgramCertificates(for: cluster, hosts: hosts) : nil
 
         let runtime = ProgramRuntime()
         let engine = runtime.scenarioEngine(inVirtualTimeWith: certificates)
@@ -91,8 +91,8 @@ struct ScenarioCommand: Sendable {
         } else if scenarios.contains(where: \.usesAlerts) {
             try reject(["record"], with: "conditions on alerts")
         }
-        if !scenarios.contains(where: \.usesAlerts) {
-            try reject(["prometheus", "target"], with: "a scenario without Prometheus rules")
+        if !scenarios.contains(where: { $0.usesAlerts || $0.declaresPrograms }) {
+            try reject(["prometheus", "target"], with: "a scenario without Prometheus rules or programs")
         }
         if call.values["shard"] != nil, call.values["seeds"] == nil {
             throw CommandError("-shard: requires -seeds")

@@ -221,6 +221,28 @@ extension AlertTestCommandTests {
         expectEqual(try Files.names(in: folder.path), ["a.hcl", "a.yml", "page.sh"])
     }
 
+    @Test(
+        .enabled(if: TestSystem.permitsTracing),
+        .enabled(if: TestSystem.hasProgram("curl")),
+        arguments: [
+            (#"command = "./missing""#, "install it, or give its path"),
+            (#"command = "./a.yml""#, "make it executable"),
+            (#"command = "true""#, "it exits with status 0"),
+            (#"command = "sleep 10; echo no route; exit 2""#, "no route"),
+            (
+                #"command = "curl -s localhost:8500/v1/agent/self > /dev/null; sleep 1; exit 3"  restart = "always""#,
+                "status 3"
+            ),
+        ]
+    )
+    func monitorThatCannotStart_isAnError(fields: String, cure: String) async throws {
+        let monitor = #"receiver "pager" {} program "m" { \#(fields) }"#
+        let outcome = try await run("a.hcl -seed 1 -warm-up 1m -only election", monitor: monitor)
+        expectEqual(outcome.verdict, .error, "\(outcome)")
+        expect(outcome.errors, contains: "m-1 could not start")
+        expect(outcome.errors, contains: cure)
+    }
+
     /// Debian's wget ignores `SSL_CERT_FILE`.
     @Test(.enabled(if: TestSystem.permitsTracing), .enabled(if: TestSystem.hasProgram("wget")))
     func wget_reachesAReceiver() async throws {

@@ -106,10 +106,48 @@ struct ReceiverTests {
         expect(run.passed, "\(run)")
     }
 
-    @Test func failure_listsOnlyTheCallsOfItsReceiver() throws {
-        let other = #"receiver "switch" {} expect { that = "calls of switch = 1" }"#
-        let run = try Scenario(parsing: [Self.watch, Self.steps, other].joined(separator: "\n")).run()
-        expect(run.description, contains: "The calls: none")
+    @Test func failure_listsTheCallsOfOtherReceivers_onlyIfItsOwnHasNone() throws {
+        let other = #"receiver "switch" {} expect { that = "calls of switch = 5" }"#
+        let second =
+            #"{ type = "key"  key = "k"  handler_type = "http"  http_handler_config { path = "http://switch/" } }"#
+        for (watch, listsPager) in [(Self.watch, true), (Self.watch.replacing("}]", with: "}, \(second)]"), false)] {
+            let run = try Scenario(parsing: [watch, Self.steps, other].joined(separator: "\n")).run()
+            expectEqual(run.description.contains("pager got POST /a"), listsPager, "\(run)")
+        }
+    }
+
+    private func run(withReceivers receivers: String, expecting expectation: String) throws -> ScenarioRun {
+        let watch = Self.watch.replacing("http://pager", with: "https://chat.example")
+        let blocks = receivers.replacing("HOST", with: #"host = "chat.example""#)
+        let steps = Self.steps.replacing(#"receiver "pager" {}"#, with: blocks)
+        return try Scenario(parsing: watch + "\n" + steps + " expect { \(expectation) }").run()
+    }
+
+    @Test(arguments: [
+        (#"receiver "a" { HOST containing = ["/a"] } receiver "b" { HOST pages = false }"#, "passed", "failed"),
+        (#"receiver "a" { HOST containing = ["/a", "null"] } receiver "b" { HOST pages = false }"#, "failed", "passed"),
+        (#"receiver "a" { HOST fields = "Key='k'" pages = false } receiver "b" { HOST }"#, "failed", "passed"),
+        (#"receiver "a" { HOST fields = "Key='x'" pages = false } receiver "b" { HOST }"#, "passed", "failed"),
+        (#"receiver "a" { HOST fields = "Key='x'" }"#, "inconclusive", "inconclusive"),
+        (#"receiver "a" { HOST fields = "Key='x'" pages = false } receiver "b" {}"#, "inconclusive", "inconclusive"),
+    ])
+    func call_goesToTheFirstReceiverThatSelectsIt(receivers: String, ofPage: String, ofSilence: String) throws {
+        let page = try run(withReceivers: receivers, expecting: #"that = "pages >= 1""#)
+        expectEqual(page.verdict.name, ofPage, "\(page)")
+        let silence = try run(withReceivers: receivers, expecting: #"never = "pages > 0""#)
+        expectEqual(silence.verdict.name, ofSilence, "\(silence)")
+    }
+
+    @Test(arguments: [
+        (#"receiver "a" { HOST } receiver "b" { HOST containing = ["/a"] }"#, "a takes all calls to this host"),
+        (#"receiver "a" { containing = ["/a"] }"#, "set host"),
+        (#"receiver "a" { HOST fields = "{Key='k'}" }"#, "expected fields such as"),
+    ])
+    func invalidSelection_isAnError(receivers: String, message: String) {
+        let error = #expect(throws: FakeConsulError.self) {
+            try run(withReceivers: receivers, expecting: #"never = "pages > 0""#)
+        }
+        expect(error?.description ?? "", contains: message)
     }
 
     @Test(arguments: [

@@ -61,6 +61,10 @@ package struct AlertSummary: Sendable {
     package var names: [String] = []
     /// The names of the alerts that have fired.
     package var fired: Set<String> = []
+    /// For a real Prometheus, the time at which each series of an alert first fired, in order.
+    package var firings: [(at: Instant, labels: [String: String])] = []
+    /// For a real Prometheus, the names of the alerts that use no metric of Consul.
+    package var unrelated: Set<String> = []
     /// For the name of an alert, the reason why it may not work, or can't be tested.
     package var notes: [String: String] = [:]
     /// Each job with its targets, as lines for a report.
@@ -81,12 +85,42 @@ package struct AlertSummary: Sendable {
     package init() {}
 }
 
-/// Finds out what the rules of a real Prometheus have done. Only the command can read rules.
+/// Knows the targets of a real Prometheus, and finds out what its rules have done. Only the command can read its files.
 package protocol PrometheusInspector: Sendable {
+    /// The host names of the targets that Prometheus scrapes with HTTPS.
+    var httpsHosts: [String] { get }
+
+    /// Returns the addresses in Prometheus's configuration; empty if that is unknown. If an address occurs twice, its
+    /// first entry counts.
+    func targets(on testbed: Testbed) throws(FakeConsulError) -> [PrometheusTarget]
     /// Gives the agents what the rules may expect of them.
     func prepare(_ testbed: Testbed)
     /// Completes with nil if Prometheus has no usable response.
     func summarize(_ server: PrometheusServer, completion: @escaping (AlertSummary?) -> Void)
+}
+
+/// An address that a real Prometheus connects to.
+package struct PrometheusTarget {
+    package enum Server {
+        /// A port on an agent's machine, with a description for the report.
+        case port(Int, ofAgent: Int, String)
+        case alertmanager
+        /// A scrape target that has nothing to do with Consul.
+        case other
+        /// The simulation can't tell, for this reason.
+        case unknown(String)
+    }
+
+    let address: VirtualAddress
+    let server: Server
+    /// True if the user has said what the address stands for.
+    let isStated: Bool
+
+    package init(_ address: VirtualAddress, is server: Server, isStated: Bool = false) {
+        self.address = address
+        self.server = server
+        self.isStated = isStated
+    }
 }
 
 /// A Prometheus among the programs of a run.

@@ -29,13 +29,13 @@ struct FieldMatcher: Sendable {
             return String(word)
         }
 
-        path = take { !" =!~'\",".contains($0) }
+        path = take { !" =!~'\",{".contains($0) }
         let sign = take(while: "=!~".contains)
         rest = rest.drop { $0 == " " }
         guard !path.isEmpty, ["=", "!=", "=~", "!~"].contains(sign), let quote = rest.popFirst(), "'\"".contains(quote),
             let end = rest.firstIndex(of: quote)
         else {
-            throw FakeConsulError("expected fields such as {payload.severity='critical', payload.summary=~'.*c2.*'}")
+            throw FakeConsulError("expected fields such as payload.severity='critical', payload.summary=~'.*c2.*'")
         }
 
         value = String(rest[..<end])

@@ -34,7 +34,8 @@ package struct Page: Sendable {
     }
 
     package func mentions(alert: String) -> Bool {
-        alerts.firing.contains { $0["alertname"] == alert } || name.split(separator: " ").contains(alert[...])
+        alerts.firing.contains { $0["alertname"] == alert }
+            || name.split(whereSeparator: " ()".contains).contains(alert[...])
     }
 
     /// The name with the receiver.
@@ -57,6 +58,7 @@ extension Page {
     /// The fields with a title in the messages of PagerDuty, Slack, Opsgenie and others.
     private static let titleFields = [
         "payload.summary", "description", "attachments.0.title", "title", "summary", "message", "text", "content",
+        "subject",
     ]
 
     /// Reads a call. It knows the bodies of Alertmanager's webhooks, of watches, and of the usual paging services.

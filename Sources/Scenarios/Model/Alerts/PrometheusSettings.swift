@@ -28,7 +28,10 @@ extension PrometheusSettings: CodecRepresentable {
             "A simulated Prometheus",
             Field<[String]>.texts("rules", upTo: 100, "Its rule files."),
             Field<String?>.optional(
-                .text("config", "Its prometheus.yml. Default: the job consul scrapes the servers.")
+                .text(
+                    "config",
+                    "Its prometheus.yml, or that of a program. Default: the job consul scrapes the servers."
+                )
             ),
             Field<Bool>.flag("exporter", "Also scrape consul_exporter."),
             Field<Bool>.flag("scrape_clients", "Also scrape the client agents."),

@@ -5,20 +5,40 @@ import FakeConsul
 /// A webhook receiver that stands for a pager. It accepts every request, unless a step has crashed it.
 ///
 /// The agents' watches reach it at `http://NAME/`. Conditions such as `calls of pager containing c2 >= 1` count its
-/// calls.
+/// calls. If several receivers have the same `host`, a call belongs to the first one whose `containing` and `fields` it
+/// matches.
 public struct Receiver: Sendable {
     /// The name in conditions, which is also its host name.
     public var name: String
     /// The outside host that it stands for, such as `events.pagerduty.com`; nil for none.
     public var host: String?
+    /// The texts that a call to `host` must all contain to be its call, such as a path.
+    public var containing: [String]
+    /// The fields that the JSON body of a call to `host` must all have, such as `channel='#pages'`; empty for any body.
+    public var fields: String
     /// False if its calls reach no person, as for a dead man's switch. They then don't count as `pages`.
     public var pages: Bool
 
     /// Creates a receiver.
-    public init(_ name: String, host: String? = nil, pages: Bool = true) {
+    public init(
+        _ name: String,
+        host: String? = nil,
+        containing: [String] = [],
+        fields: String = "",
+        pages: Bool = true
+    ) {
         self.name = name
         self.host = host
+        self.containing = containing
+        self.fields = fields
         self.pages = pages
+    }
+
+    /// False if it takes every call to its host.
+    var selectsCalls: Bool { !containing.isEmpty || !fields.isEmpty }
+
+    func fieldMatchers() throws(FakeConsulError) -> [FieldMatcher] {
+        fields.isEmpty ? [] : try FieldMatcher.all(in: fields)
     }
 
     /// The response to a call. The clients of some services retry after any other one.
@@ -49,12 +69,16 @@ extension Receiver: CodecRepresentable {
             Field<String>.text("name", "Its name, which is also its host name.")
                 .converted(validName, back: { $0 }),
             Field<String?>.optional(
-                Field<String>.text("host", "The outside host that it stands for, with HTTP and HTTPS.")
+                Field<String>.text("host", "The outside host that it stands for, with HTTP, HTTPS and SMTP.")
                     .converted(validHost, back: { $0 })
             ),
+            Field<[String]>.texts("containing", upTo: 100, "It only gets the calls to its host with all these texts."),
+            Field<String?>.optional(
+                .text("fields", "It only gets the calls to its host with these JSON fields, as in channel='#pages'.")
+            ),
             Field<Bool>.flag("pages", else: true, "Its calls reach a person, and count as pages."),
-            make: { Receiver($0, host: $1, pages: $2) },
-            parts: { ($0.name, $0.host, $0.pages) }
+            make: { Receiver($0, host: $1, containing: $2, fields: $3 ?? "", pages: $4) },
+            parts: { ($0.name, $0.host, $0.containing, $0.fields.isEmpty ? nil : $0.fields, $0.pages) }
         )
     ]
 
@@ -78,7 +102,29 @@ extension Receiver: CodecRepresentable {
 
 extension Scenario {
     /// The outside hosts that receivers stand for.
-    package var receiverHosts: [String] { receivers.compactMap(\.host) }
+    var receiverHosts: [String] { receivers.compactMap(\.host).unique }
+
+    /// The outside hosts that the programs' certificate must be valid for.
+    package var outsideHosts: [String] { receiverHosts + (prometheusInspector?.httpsHosts ?? []) }
+
+    /// Throws if a receiver's selection of calls is invalid, or if an earlier receiver takes all its calls.
+    func checkSelection(ofReceiver index: Int) throws(FakeConsulError) {
+        let (receiver, path) = (receivers[index], "receiver[\(index)]")
+        do {
+            _ = try receiver.fieldMatchers()
+        } catch {
+            throw FakeConsulError(error.reason, field: path + ".fields")
+        }
+
+        guard let host = receiver.host else {
+            guard receiver.selectsCalls else { return }
+            throw FakeConsulError("containing and fields select among the calls to a host; set host", field: path)
+        }
+        if let other = receivers[..<index].first(where: { $0.host == host && !$0.selectsCalls }) {
+            let advice = "give \(other.name) containing or fields, or put it last"
+            throw FakeConsulError("\(other.name) takes all calls to this host; " + advice, field: path + ".host")
+        }
+    }
 
     /// Returns the index of the receiver that an action crashes; nil for any other action.
     func receiver(crashedBy action: Action) -> Int? {

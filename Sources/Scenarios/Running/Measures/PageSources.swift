@@ -149,8 +149,17 @@ extension RunningScenario {
         let encounters = programs?.encounters ?? []
         // The call that has not got through may have been the page.
         var gaps = encounters.filter { $0.limit == .outsideServer }.prefix(1).map {
-            let advice = ". If that is your pager, give a receiver that host. Receivers take no e-mail"
+            let advice =
+                ". If that is your pager, give a receiver that host. If Prometheus scrapes it, pass -prometheus"
             return Gap(.tooLow, $0, advice: advice, effect: isUnused || areAll ? .inconclusive : .warning)
+        }
+
+        let unselected = unselectedCalls.first { call in
+            window.counts(call.at - startedAt) && (areAll || receivers.contains { $0.receiver.host == call.receiver })
+        }
+        if let unselected {
+            let advice = "correct their containing or fields, or add a last receiver for the host's other calls"
+            gaps.append(Gap(.tooLow, "\(unselected.text) matches none of that host's receivers; " + advice))
         }
 
         let period = startedAt + window.start...startedAt + window.end

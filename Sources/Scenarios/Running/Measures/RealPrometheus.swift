@@ -2,19 +2,33 @@
 
 import FakeConsul
 
-extension PrometheusServer {
-    /// Returns nil unless one of the run's programs is Prometheus.
-    init?(in run: RunningScenario) {
-        guard let programs = run.programs, let end = run.end,
-            let program = run.scenario.programs.first(where: { $0.prometheusAddress != nil }),
-            let address = program.prometheusAddress, let index = run.scenario.replicas(named: program.name)?.first
-        else { return nil }
+extension RunningScenario {
+    /// Completes with the summary of the first program that responds as Prometheus; nil if none does.
+    func summarizePrometheus(completion: @escaping (AlertSummary?) -> Void) {
+        guard let inspector = scenario.prometheusInspector, let programs, let end else { return completion(nil) }
 
-        let replica = programs.replicas[index]
-        self.init(period: run.startedAt...run.startedAt + end, pages: PageSource(in: run).pages) { path, completion in
-            let request = ProbeRequest(page: replica.expanding("http://" + address) + path, timeout: .seconds(10))
-            replica.fetch(request, completion: programs.synchronized { completion($0.text) })
+        let known = zip(programs.replicas, programs.programs).compactMap { replica, program in
+            program.prometheusAddress.map { (replica, $0) }
         }
+        // A script can start Prometheus on any of the machines.
+        let candidates = known.isEmpty ? programs.replicas.map { ($0, "127.0.0.1:9090") } : [known[0]]
+        let (period, pages) = (startedAt...startedAt + end, PageSource(in: self).pages)
+
+        func summarize(_ candidates: ArraySlice<(Replica, String)>) {
+            guard let (replica, address) = candidates.first else { return completion(nil) }
+
+            let server = PrometheusServer(period: period, pages: pages) { path, completion in
+                let request = ProbeRequest(page: replica.expanding("http://" + address) + path, timeout: .seconds(10))
+                replica.fetch(request, completion: programs.synchronized { completion($0.text) })
+            }
+            inspector.summarize(server) { summary in
+                guard var summary else { return summarize(candidates.dropFirst()) }
+
+                summary.targets = programs.targetLines
+                completion(summary)
+            }
+        }
+        summarize(candidates[...])
     }
 }
 
@@ -62,17 +76,28 @@ extension RunningScenario {
 }
 
 extension Program {
-    /// The address of its web server, if its command starts Prometheus.
-    fileprivate var prometheusAddress: String? {
+    /// Returns the value of a flag, if its command starts Prometheus.
+    fileprivate func prometheusFlag(_ name: String, else defaultValue: String) -> String? {
         let words = command.split { $0.isWhitespace || "='\"".contains($0) }
         guard words.contains(where: { $0 == "prometheus" || $0.hasSuffix("/prometheus") }) else { return nil }
 
-        let address = words.drop { $0 != "--web.listen-address" }.dropFirst().first ?? ":9090"
-        return address.hasPrefix(":") ? "127.0.0.1" + address : String(address).replacing("0.0.0.0", with: "127.0.0.1")
+        return words.drop { $0 != name }.dropFirst().first.map(String.init) ?? defaultValue
+    }
+
+    /// The address of its web server, if its command starts Prometheus.
+    fileprivate var prometheusAddress: String? {
+        guard let address = prometheusFlag("--web.listen-address", else: ":9090") else { return nil }
+        return address.hasPrefix(":") ? "127.0.0.1" + address : address.replacing("0.0.0.0", with: "127.0.0.1")
     }
 }
 
 extension Scenario {
-    /// True if one of the programs is Prometheus, and it can page.
-    package var runsPrometheus: Bool { !receivers.isEmpty && programs.contains { $0.prometheusAddress != nil } }
+    /// The path of the configuration that a program's command passes to Prometheus; nil if no command starts a
+    /// Prometheus that can page.
+    package var configurationInPrometheusCommand: String? {
+        guard !receivers.isEmpty else { return nil }
+
+        let files = programs.compactMap { $0.prometheusFlag("--config.file", else: "prometheus.yml") }
+        return files.first.map(path)
+    }
 }

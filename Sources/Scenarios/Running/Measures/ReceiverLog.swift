@@ -16,6 +16,7 @@ final class ReceiverLog {
     private(set) var events: [(at: Instant, text: String)] = []
 
     private let conditions: [Condition]
+    private let fields: [FieldMatcher]
     /// True after any call, including those during the setup.
     private var wasReached = false
     /// The hashes of the calls during the setup.
@@ -32,6 +33,8 @@ final class ReceiverLog {
 
     init(_ receiver: Receiver, for conditions: [Condition]) {
         self.receiver = receiver
+        // `NameResolver` has rejected invalid fields.
+        fields = (try? receiver.fieldMatchers()) ?? []
         var texts: Set<String> = []
         self.conditions = conditions.filter {
             $0.measure == .calls && $0.subject == receiver.name && texts.insert($0.text).inserted
@@ -41,7 +44,20 @@ final class ReceiverLog {
 
     var lackOfCalls: String? {
         let addresses = receiver.host ?? "http://\(name)/ or $\(Program.addressVariable(of: name))"
-        return wasReached ? nil : Self.noCalls + addresses
+        let owner = receiver.selectsCalls ? "\(name) at " : ""
+        return wasReached ? nil : Self.noCalls + owner + addresses
+    }
+
+    /// Returns true if a call to its host has the texts and the fields that it selects.
+    func selects(_ request: Request) -> Bool {
+        guard receiver.selectsCalls else { return true }
+
+        let (text, body) = (Self.text(of: request), JSONValue.reading(request.body))
+        return receiver.containing.allSatisfy { text.contains($0) } && fields.allSatisfy { $0.matches(body) }
+    }
+
+    private static func text(of request: Request) -> String {
+        "\(request.method.name) \(request.target) " + String(decoding: request.body, as: UTF8.self)
     }
 
     /// Returns the reason why a condition has probably misspelled a field.
@@ -56,7 +72,7 @@ final class ReceiverLog {
     func record(_ request: Request, at time: Instant) -> Response {
         wasReached = true
         let response = crashCount > 0 ? .text("the receiver is down", .serviceUnavailable) : receiver.response
-        let text = "\(request.method.name) \(request.target) " + String(decoding: request.body, as: UTF8.self)
+        let text = Self.text(of: request)
         guard isCounting else {
             setupCalls.formUnion(setupCalls.count < Self.maxEvents ? [text.hashValue] : [])
             return response

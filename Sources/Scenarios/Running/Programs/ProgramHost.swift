@@ -19,10 +19,22 @@ package protocol ProgramHost: AnyObject {
     func fetch(_ request: ProbeRequest, at agent: Int, completion: @escaping (ProbeResult) -> Void)
     /// Starts an HTTP server outside the cluster, and returns its address. It has the host name only in virtual time.
     func serve(at host: String, _ handler: @escaping RequestHandler) throws -> String
+    /// Sends the programs' TCP connections to an address elsewhere. That only works in virtual time.
+    func redirect(_ address: VirtualAddress, to redirection: Redirection)
     func terminateAll(_ done: @escaping () -> Void)
 }
 
+/// The server that stands in for an address in a program's own files.
+package enum Redirection {
+    /// A port on an agent's machine.
+    case port(Int, ofAgent: Int)
+    /// The program that listens at the same port, on any machine. If none ever has, it is the fallback.
+    case program(fallback: VirtualAddress?)
+}
+
 extension ProgramHost {
+    package func redirect(_ address: VirtualAddress, to redirection: Redirection) {}
+
     /// Returns the `HOST` and the `PORT` of a replica.
     ///
     /// - Parameter position: the number of earlier replicas on the same machine.

@@ -52,6 +52,8 @@ final class ProgramSet {
     var watchScriptCount = 0
     /// The latest failure of such a script.
     var watchScriptError: String?
+    /// The addresses in a real Prometheus's configuration and what they stand for, as lines for a report.
+    private(set) var targetLines: [String] = []
 
     /// A replica that has sent no request for this long may not use Consul.
     private static let firstRequestTimeout = Duration.seconds(5)
@@ -67,7 +69,7 @@ final class ProgramSet {
     /// A delay of up to a second, so that each seed's steps meet the programs' timers in another phase.
     var phaseShift: Duration { .milliseconds((testbed.seed &- 1) &* 618 % 1_000) }
     var expectsRules: Bool { scenario.expectations.contains { if case .rules = $0.assertion { true } else { false } } }
-    private var network: ClientNetwork? { (testbed as? EmbeddedTestbed)?.socketNetwork }
+    var network: ClientNetwork? { (testbed as? EmbeddedTestbed)?.socketNetwork }
     var scenario: Scenario { run.scenario }
     /// The variables of the scenario's own commands, and of the agents' scripts.
     var ownVariables: [String] { ["PYTHONUNBUFFERED=1"] + variables(token: nil, folder: ownFolder) }
@@ -84,6 +86,7 @@ final class ProgramSet {
         do {
             try createFolders()
             try createReplicas()
+            targetLines = try redirectTargetsOfPrometheus()
         } catch {
             setupError = "\(error)"
             return
@@ -112,14 +115,12 @@ final class ProgramSet {
     }
 
     private func startReceivers() {
-        for log in run.receivers {
-            let handler: RequestHandler = { [weak run] call, respond in
-                run?.programs?.synchronized { [weak run] in respond(run?.record($0, in: log)) }(call)
+        let names = run.receivers.map(\.name)
+        for host in names + scenario.receiverHosts {
+            let address = serve(at: host) { [weak run] call, respond in
+                run?.programs?.synchronized { [weak run] in respond(run?.record($0, to: host)) }(call)
             }
-            addresses.append("\(Program.addressVariable(of: log.name))=" + serve(at: log.name, handler))
-            if let host = log.receiver.host {
-                _ = serve(at: host, handler)
-            }
+            addresses += names.contains(host) ? ["\(Program.addressVariable(of: host))=" + address] : []
         }
     }
 
@@ -384,7 +385,7 @@ final class ProgramSet {
         return context.host.encounters + ownEncounters + ofAddresses
     }
 
-    private func record(_ limit: Limit, _ detail: String, at time: Instant? = nil) {
+    func record(_ limit: Limit, _ detail: String, at time: Instant? = nil) {
         ownEncounters.record(LimitEncounter(limit, detail, at: time))
     }
 
@@ -462,7 +463,9 @@ final class ProgramSet {
             run.warn("the first process of \(replica.name) exited before its children, which were killed: \(advice)")
         }
 
-        let isInCrashLoop = !run.hasBegun && !run.timeline.hasActiveFaults && replica.quickExits >= Self.maxStarts
+        // A monitor's warm-up is part of its start.
+        let isStarting = !run.hasBegun || scenario.isMonitor && run.timeline.steps.isEmpty && !run.hasEnded
+        let isInCrashLoop = isStarting && !run.timeline.hasActiveFaults && replica.quickExits >= Self.maxStarts
         let couldNotStart = ShellCommand.launchFailures.contains(exit.status) || isInCrashLoop && exit.status != 0
         let isRestarted = program.restart.policy.restarts(afterStatus: Int(exit.status)) && !couldNotStart
         // After a signal, nothing would start a job again.
@@ -470,8 +473,14 @@ final class ProgramSet {
         guard !isExcused, !isRestarted, !program.isJob || exit.status != 0 else { return }
 
         let ofDaemons = isVirtual ? "" : ". If it is a daemon, keep it in the foreground in real time"
-        let advice = exit.status == 0 ? "; if it ends by itself, set job = true" + ofDaemons : ""
-        if !run.hasBegun, couldNotStart || !run.timeline.hasActiveFaults && !program.isJob {
+        let advice =
+            switch exit.status {
+            case 0: "; if it ends by itself, set job = true" + ofDaemons
+            case 126: "; make it executable"
+            case 127: "; install it, or give its path relative to the scenario's folder"
+            default: ""
+            }
+        if isStarting, couldNotStart || !run.timeline.hasActiveFaults && !program.isJob {
             let location = scenario.location(of: program, field: "command")
             return run.abort(because: "\(location)\(replica.name) could not start: it \(exit.summary)\(advice)")
         }
