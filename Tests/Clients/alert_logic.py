@@ -70,8 +70,12 @@ def expect(is_right, subject, report):
 
 @contextlib.contextmanager
 def copy_of_examples():
+    """In the copy, the pipeline has the rules in rules.yml, and the default group_wait."""
     with tempfile.TemporaryDirectory() as folder:
-        yield shutil.copytree(EXAMPLES, pathlib.Path(folder, "alerts"))
+        copy = shutil.copytree(EXAMPLES, pathlib.Path(folder, "alerts"))
+        edit(copy / "pipeline/prometheus.yml", "../../docs/alerts/consul-alerts.yml", "rules.yml")
+        edit(copy / "pipeline/alertmanager.yml", "group_wait: 20s", "group_wait: 30s")
+        yield copy
 
 
 def edit(file, old, new):
@@ -180,6 +184,55 @@ def check_warning_of_a_range_beyond_the_warm_up():
     assert "pass -warm-up 6h" in " ".join(text.split()), text
 
 
+def check_pipeline():
+    only = [] if IS_COMPLETE else ["-only=critical-service,deployment", "-warm-up=1m"]
+    report = run("alerts", "test", EXAMPLES / "pipeline/monitor.hcl", "-seed=1", *only)
+    expect(report["verdict"] == "passed", "the pipeline", report)
+    for row in report["outages"]:
+        # That leaves a scrape interval and an evaluation interval until the deadline.
+        is_early = all(page["after"] <= 90 for page in row["runs"][0]["pages"][:1])
+        expect(is_early, f"the pipeline in {row['outage']}", row)
+
+
+def check_who_was_told():
+    """A script starts this Prometheus, so only the flag says that there is one."""
+    inhibition = "inhibit_rules: [{source_matchers: [alertname = Always]}]\nreceivers:"
+    rules = [{"alert": "Down", "expr": 'up{job="consul"} == 0'}]
+    for old, new, others, text in [
+        ("severity = warning", "severity = critical", [], r"; Down .* went to slack after \d+s"),
+        (
+            "receivers:",
+            inhibition,
+            [{"alert": "Always", "expr": "vector(1)"}],
+            r'm; Down{instance="consul-\d.example.test:8500"} fired, but reached nobody',
+        ),
+    ]:
+        with copy_of_examples() as folder:
+            write_rules(folder, rules + others)
+            pipeline = folder / "pipeline"
+            edit(pipeline / "alertmanager.yml", old, new)
+            always = "  routes:\n    - {matchers: [alertname = Always], receiver: slack}"
+            edit(pipeline / "alertmanager.yml", "  routes:", always)
+            (pipeline / "start.sh").write_text('exec prometheus "$@"')
+            edit(pipeline / "monitor.hcl", '"prometheus --', '"sh start.sh --')
+            flags = ["-only=dead-server", "-seed=1", "-warm-up=1m"]
+            flags.append(f"-prometheus={pipeline / 'prometheus.yml'}")
+            (row,) = run("alerts", "test", pipeline / "monitor.hcl", *flags)["outages"]
+        is_right = row["verdict"] == "failed" and re.search(text, row["reason"])
+        expect(is_right, "a missing page", row)
+
+
+def check_broken_configurations():
+    for name in ["prometheus", "alertmanager"]:
+        with copy_of_examples() as folder:
+            (folder / f"pipeline/{name}.yml").write_text("misspelled: true")
+            flags = ["-only=election", "-seed=1"]
+            command = [BINARY, "alerts", "test", folder / "pipeline/monitor.hcl", *flags]
+            result = subprocess.run(command, text=True, capture_output=True)
+        assert result.returncode == 1, result
+        assert re.search(f"{name}-1 could not start: .*misspelled", result.stderr), result
+
+
 def write_rules(folder, rules):
     group = [{**rule, "labels": {"severity": "critical"}} for rule in rules]
     (folder / "rules.yml").write_text(json.dumps({"groups": [{"name": "a", "rules": group}]}))
@@ -198,6 +251,9 @@ if not tracing.is_permitted():
     sys.exit()
 
 check_examples()
+check_pipeline()
+check_who_was_told()
+check_broken_configurations()
 check_report_of_real_prometheus()
 check_slow_rules_in_real_prometheus()
 check_warning_of_a_range_beyond_the_warm_up()

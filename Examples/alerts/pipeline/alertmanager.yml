@@ -1,6 +1,7 @@
 route:
   receiver: pagerduty
   group_by: [alertname]
+  group_wait: 20s
   routes:
     - matchers: [severity = warning]
       receiver: slack
