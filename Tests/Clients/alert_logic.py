@@ -100,7 +100,7 @@ def check_agreement(rules, misses):
     seeds = [] if IS_COMPLETE else ["-seed=1"]
     only = [] if IS_COMPLETE else ["-only=dead-server,election"]
     simulated = run("alerts", "test", rules, *flags, *seeds)["outages"]
-    assert len(simulated) == 10
+    assert len(simulated) == 11
     for ours in simulated:
         verdict = "failed" if ours["outage"] in misses else "passed"
         expect(ours["verdict"] == verdict, f"{rules.name} in {ours['outage']}, with promtool", ours)
@@ -109,7 +109,7 @@ def check_agreement(rules, misses):
         shutil.copy(rules, folder / "rules.yml")
         real = run("alerts", "test", folder / "pipeline/monitor.hcl", "-seed=1", *only)["outages"]
 
-    assert len(real) == (10 if IS_COMPLETE else 2)
+    assert len(real) == (11 if IS_COMPLETE else 3)
     for theirs in real:
         ours = next(row for row in simulated if row["outage"] == theirs["outage"])
         subject = f"{rules.name} in {ours['outage']}"
@@ -131,7 +131,13 @@ def check_report_of_real_prometheus():
     }
     with copy_of_examples() as folder:
         write_rules(folder, [{"alert": name, "expr": query} for name, query in rules.items()])
-        flags = ["-only=dead-server", "-seed=1", "-report", folder / "a.html"]
+        flags = [
+            "-only=dead-server",
+            "-seed=1",
+            "-allow-inconclusive",
+            "-report",
+            folder / "a.html",
+        ]
         text = subprocess.check_output(
             [BINARY, "alerts", "test", folder / "pipeline/monitor.hcl", *flags], text=True
         )
@@ -140,7 +146,7 @@ def check_report_of_real_prometheus():
             "alerts", "test", folder / "pipeline/monitor.hcl", "-only=election", "-seed=1"
         )
 
-    (row,) = silence["outages"]
+    _, row = silence["outages"]
     is_right = row["verdict"] == "inconclusive" and "NotSimulated" in row["reason"]
     expect(is_right, "silence beside a metric that is not simulated", row)
     assert re.search(r"never fired:\n  Expiry\n  NotSimulated +Consul has", text), text
@@ -160,7 +166,7 @@ def check_slow_rules_in_real_prometheus():
         ),
         # The healthy cluster reaches this number of scrapes, but only in a full range.
         (
-            "election",
+            "healthy cluster",
             {"expr": 'increase(consul_api_http_count{path="v1_agent_metrics"}[20m]) > 70'},
             "failed: Slow",
         ),
@@ -168,7 +174,7 @@ def check_slow_rules_in_real_prometheus():
         with copy_of_examples() as folder:
             write_rules(folder, [{"alert": "Slow", **rule}])
             monitor = folder / "pipeline/monitor.hcl"
-            (row,) = run("alerts", "test", monitor, f"-only={outage}", "-seed=1")["outages"]
+            row = run("alerts", "test", monitor, f"-only={outage}", "-seed=1")["outages"][-1]
         is_right = f"{row['verdict']}: {row['reason']}".startswith(result)
         expect(is_right, f"{rule} in {outage}", row)
 
@@ -201,6 +207,12 @@ def check_who_was_told():
     for old, new, others, text in [
         ("severity = warning", "severity = critical", [], r"; Down .* went to slack after \d+s"),
         (
+            "severity = warning",
+            "alertname = Down",
+            [{"alert": "Watchdog", "expr": "vector(1)"}],
+            r"; Down .* went to slack after \d+s",
+        ),
+        (
             "receivers:",
             inhibition,
             [{"alert": "Always", "expr": "vector(1)"}],
@@ -215,9 +227,9 @@ def check_who_was_told():
             edit(pipeline / "alertmanager.yml", "  routes:", always)
             (pipeline / "start.sh").write_text('exec prometheus "$@"')
             edit(pipeline / "monitor.hcl", '"prometheus --', '"sh start.sh --')
-            flags = ["-only=dead-server", "-seed=1", "-warm-up=1m"]
+            flags = ["-only=dead-server", "-seed=1", "-warm-up=10s"]
             flags.append(f"-prometheus={pipeline / 'prometheus.yml'}")
-            (row,) = run("alerts", "test", pipeline / "monitor.hcl", *flags)["outages"]
+            _, row = run("alerts", "test", pipeline / "monitor.hcl", *flags)["outages"]
         is_right = row["verdict"] == "failed" and re.search(text, row["reason"])
         expect(is_right, "a missing page", row)
 

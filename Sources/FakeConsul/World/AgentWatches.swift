@@ -1,5 +1,16 @@
 // SPDX-License-Identifier: MIT
 
+/// A request to an agent that may belong to a monitor.
+package struct MonitorRequest {
+    /// Its sender, its agent, its method and its path. The repetitions of a request have the same subject.
+    package let subject: String
+    package let start: Instant
+    /// Nil while it has no response.
+    package let end: Instant?
+    /// True if ACLs have denied it, or have hidden some of its results.
+    package let isRestricted: Bool
+}
+
 /// Runs the `watches` of all agents. As in Consul, each is a client of its own agent's HTTP API.
 ///
 /// Their queries and responses stay in the core, so they don't depend on when a driver performs the effects. The
@@ -27,11 +38,12 @@ final class AgentWatches {
     private var queries: [RequestID: (watch: Watch, sentAt: Instant)] = [:]
     private var calls: [ProbeID: (watch: Watch, call: HandlerCall)] = [:]
     private var lastSerial: UInt64 = 0
-    /// The last time at which ACLs have denied a query, or have hidden some of its results.
-    private(set) var lastRestriction: Instant?
+    /// The queries that have ended last.
+    private(set) var recentQueries: [MonitorRequest] = []
 
     /// Prevents an endless loop at one instant, if an agent doesn't block.
     private static let minQueryInterval = Duration.milliseconds(100)
+    private static let maxRecentQueries = 10_000
 
     private var cluster: Cluster { world.cluster }
 
@@ -159,9 +171,7 @@ final class AgentWatches {
     }
 
     private func handle(_ response: Response?, for watch: Watch, sentAt: Instant) {
-        if response?.status == .forbidden || response?.headers[.consulResultsFilteredByACLs] == "true" {
-            lastRestriction = cluster.now
-        }
+        recordQuery(of: watch, sentAt: sentAt, response)
 
         let subject = watch.settings.subject
         let index = response?.headers[.consulIndex].flatMap { UInt64($0) } ?? 0
@@ -189,6 +199,18 @@ final class AgentWatches {
             record("retries in \(retry), after: \(error ?? "EOF")", of: watch)
             resume(watch, at: cluster.now + delay) { $0.sendQuery(of: watch) }
         }
+    }
+
+    private func recordQuery(of watch: Watch, sentAt: Instant, _ response: Response?) {
+        if recentQueries.count == Self.maxRecentQueries {
+            recentQueries.removeFirst(Self.maxRecentQueries / 2)
+        }
+
+        let isRestricted = response?.status == .forbidden || response?.headers[.consulResultsFilteredByACLs] == "true"
+        let subject = "watch \(watch.position) of \(watch.agent.number)"
+        recentQueries.append(
+            MonitorRequest(subject: subject, start: sentAt, end: cluster.now, isRestricted: isRestricted)
+        )
     }
 
     // MARK: Handlers

@@ -38,6 +38,12 @@ extension OutageTest {
             lines.append("\(counted(outages.count, "outage")): \(text). Their targets were \(targets.text).")
             lines.append("They leave out the alerts that also page in the healthy cluster, which is their control run.")
         }
+        if rows.contains(where: { $0.outage.isHealthy && $0.shown.checks[0].verdict.isFailure }) {
+            lines.append(
+                "The healthy cluster has failed. Fix the alert that pages without an outage. If it reaches no person, "
+                    + "give its calls a receiver with pages = false, or select the pages of rule files with -page-if."
+            )
+        }
         if pause >= .seconds(1), outages.contains(where: { $0.runs[0].seed == 1 }) {
             lines.append(
                 "The monitor pauses for up to \(brief(pause)), and each outage began at the worst moment for it."
@@ -159,8 +165,11 @@ extension OutageTest {
 
     // MARK: Files
 
-    /// The report of each outage's worst run.
-    package var html: String { ScenarioSuite(applicableRows.map(\.shown)).html }
+    /// The report of each outage's worst run, and then that of the healthy cluster.
+    package var html: String {
+        let rows = applicableRows.filter { !$0.outage.isHealthy } + rows.filter(\.outage.isHealthy)
+        return ScenarioSuite(rows.map(\.shown)).html
+    }
 
     package var junit: String {
         JUnit.xml(

@@ -154,7 +154,7 @@ extension FinishedRun {
         if let page = current.first(where: \.subjects.isEmpty) {
             let text =
                 "\(page.text) also comes in \(name), and has no labels that tell it from other pages; say which calls "
-                + "are pages: give the others a receiver with pages = false"
+                + "are pages, with a receiver that has pages = false for the others. It can select them with containing"
             // The count may be too high.
             let ofLowerLimit: Gap.Results = expected.expectation.acceptsZero ? [] : .pass
             let results = ofLowerLimit.union(expected.expectation.hasUpperLimit ? .failure : [])
@@ -171,7 +171,10 @@ extension FinishedRun {
         if let page = expected.pages.first(where: { isKnown($0) && expected.window.counts($0.at - startedAt) }) {
             let advice = scenario.given.isEmpty ? "" : "; if a given block causes it, make that a step"
             let text = "\(page.text) also comes in \(name)"
-            series.gaps.insert(Gap(.failureOfLowerLimit, text + advice, effect: .explanation), at: 0)
+            // A failure only shows its first explanation, and this page may have nothing to do with the step.
+            let other = series.gaps.first { $0.effect == .explanation && $0.results.contains(.failureOfLowerLimit) }
+            let explanation = (other.map { $0.reason + "; " } ?? "") + text + advice
+            series.gaps.insert(Gap(.failureOfLowerLimit, explanation, effect: .explanation), at: 0)
             series.gaps.append(Gap(.passOfUpperLimit, text + ", so it doesn't count", effect: .warning))
         }
 

@@ -143,11 +143,8 @@ package struct Outage: Sendable {
         scenario.steps[0].name = isHealthy ? "" : name
         scenario.steps[0].at = start
         scenario.duration = isPageDue ? start + deadline + .seconds(1) : nil
-        scenario.expectations = [
-            isPageDue
-                ? Expect("pages >= 1", within: deadline, at: start)
-                : Expect(never: "pages > 0", at: isHealthy ? nil : start)
-        ]
+        let silence = Expect(never: "pages > 0", at: isHealthy ? nil : start)
+        scenario.expectations = [isPageDue ? Expect("pages >= 1", within: deadline, at: start) : silence]
         return scenario
     }
 

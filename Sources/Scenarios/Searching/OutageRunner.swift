@@ -30,33 +30,41 @@ struct OutageRunner: Sendable {
     private let monitor: Scenario
     private let runner: ScenarioRunner
     private var baselines: [Setup: Baseline] = [:]
+    private let progress: @Sendable (Int) -> Void
+    private let finishedCount = Locked(0)
 
     /// A silence is hardest to keep if the monitor looks this soon after the event has begun.
     private static let shortestWait = Duration.seconds(1)
 
-    /// The longest time for which the monitor doesn't look at the cluster, in any healthy run so far.
-    var pause: Duration { baselines.values.map(\.pause).max() ?? .zero }
-
-    /// - Parameter warmUp: nil for one that suits the kind of monitor.
-    init(_ monitor: Scenario, deadline: Duration, warmUp: Duration?, with runner: ScenarioRunner) throws {
+    /// - Parameters:
+    ///   - warmUp: nil for one that suits the kind of monitor.
+    ///   - progress: gets the number of finished runs.
+    init(
+        _ monitor: Scenario,
+        deadline: Duration,
+        warmUp: Duration?,
+        with runner: ScenarioRunner,
+        progress: @escaping @Sendable (Int) -> Void
+    ) throws {
         self.monitor = monitor
         self.deadline = deadline
         self.warmUp = warmUp ?? monitor.defaultWarmUp
         self.runner = runner
+        self.progress = progress
         targets = try Outage.targets(in: monitor)
     }
 
+    /// Returns the longest time for which the monitor can't notice an outage, in the healthy runs so far.
+    func pause(for outage: Outage) -> Duration {
+        baselines.filter { $0.key.hasTokens == outage.changesTokens }.values.map(\.pause).max() ?? .zero
+    }
+
     /// Runs each outage with its seeds.
-    ///
-    /// - Parameter progress: gets the number of finished runs, without those of the healthy cluster.
-    mutating func rows(
-        _ outages: [(outage: Outage, seeds: ClosedRange<UInt64>)],
-        progress: @escaping @Sendable (Int) -> Void = { _ in }
-    ) throws -> [OutageTest.Row] {
+    mutating func rows(_ outages: [(outage: Outage, seeds: ClosedRange<UInt64>)]) throws -> [OutageTest.Row] {
         let jobs = outages.flatMap { outage, seeds in seeds.map { (outage: outage, seed: $0) } }
         let healthy = try runHealthyCluster(for: jobs)
         let others = jobs.filter { !$0.outage.isHealthy }
-        let runs = try Parallel.map(others, bytesEach: monitor.minimumMemory, progress: progress) { [self] job in
+        let runs = try Parallel.map(others, bytesEach: monitor.minimumMemory, progress: { _ in }) { [self] job in
             try run(job.outage, seed: job.seed, deadline: deadline)
         }
 
@@ -73,15 +81,16 @@ struct OutageRunner: Sendable {
         let runs = try Parallel.map(missing, bytesEach: monitor.minimumMemory, progress: { _ in }) { [self] job in
             let monitor = job.outage.monitorOfControlRun(monitor)
             let scenario = try Outage.healthy.scenario(for: monitor, hitting: targets, at: warmUp, deadline: deadline)
-            return try ScenarioRun(unlessAborted: runner.record(scenario, RunSettings(seed: job.seed)))
+            return try judge(runner.record(scenario, RunSettings(seed: job.seed)))
         }
 
         for (job, run) in zip(missing, runs.map(\.record)) {
-            // The requests don't show when Prometheus evaluates its rules.
+            let pause = job.outage.changesTokens ? run.monitorActivity?.pauseOfTokens : run.monitorActivity?.pause
             baselines[Setup(of: job.outage, seed: job.seed)] = Baseline(
                 control: ControlRun(run),
-                worstMoment: run.monitorActivity?.worstMoment ?? warmUp,
-                pause: max(run.monitorActivity?.longestPause ?? .zero, run.alerts?.longestInterval ?? .zero)
+                worstMoment: pause?.worstMoment ?? warmUp,
+                // The requests don't show when Prometheus evaluates its rules.
+                pause: max(pause?.longest ?? .zero, run.alerts?.longestInterval ?? .zero)
             )
         }
         return zip(missing, runs).filter { !$0.0.outage.changesTokens }.map(\.1)
@@ -110,7 +119,19 @@ struct OutageRunner: Sendable {
         if outage.changesTokens {
             run.history.add(run.gapsOfToken(of: monitor, before: start), to: 0, first: true)
         }
-        return try ScenarioRun(unlessAborted: run)
+        return try judge(run)
+    }
+
+    /// - Throws: `OutageTest.AbortedRun` if the run has no verdict.
+    private func judge(_ run: FinishedRun) throws -> ScenarioRun {
+        finishedCount { count in
+            count += 1
+            progress(count)
+        }
+
+        let result = ScenarioRun(run)
+        guard !result.isAborted else { throw OutageTest.AbortedRun(run: result) }
+        return result
     }
 
     /// Returns the start of an outage. With the seed 1, a page is due from the beginning of the monitor's pause, and a
@@ -127,14 +148,6 @@ extension Scenario {
     fileprivate var defaultWarmUp: Duration {
         guard !receivers.isEmpty else { return .seconds(5) }
         return declaresPrograms ? .seconds(900) : .seconds(60)
-    }
-}
-
-extension ScenarioRun {
-    /// - Throws: `OutageTest.AbortedRun` if the run has no verdict.
-    fileprivate init(unlessAborted run: FinishedRun) throws {
-        self.init(run)
-        guard !isAborted else { throw OutageTest.AbortedRun(run: self) }
     }
 }
 

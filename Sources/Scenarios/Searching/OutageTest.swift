@@ -2,7 +2,8 @@
 
 import FakeConsul
 
-/// Puts a monitor through outages, each of which begins at its worst moment. The verdicts are those of the scenarios' expectations.
+/// Puts a monitor through outages, each of which begins at its worst moment. The verdicts are those of the
+/// scenarios' expectations.
 package struct OutageTest: Sendable {
     /// The result of one outage.
     package struct Row: Sendable {
@@ -58,7 +59,7 @@ package struct OutageTest: Sendable {
     private static let lateness = Duration.seconds(480)
     /// The time for which Alertmanager can hold back an alert whose group has already sent a message.
     private static let groupInterval = Duration.seconds(300)
-    private static let furtherSeedsOfPage: ClosedRange<UInt64> = 2...16
+    private static let furtherSeedsOfPage: ClosedRange<UInt64> = 2...8
     /// A silence takes much longer to test.
     private static let furtherSeedsOfSilence: ClosedRange<UInt64> = 2...4
 
@@ -73,12 +74,18 @@ package struct OutageTest: Sendable {
         progress: @escaping @Sendable (Int) -> Void
     ) throws {
         let (outages, deadline) = (options.outages, options.deadline)
-        var runner = try OutageRunner(monitor, deadline: deadline, warmUp: options.warmUp, with: runner)
+        var runner = try OutageRunner(
+            monitor,
+            deadline: deadline,
+            warmUp: options.warmUp,
+            with: runner,
+            progress: progress
+        )
         let seeds = options.seeds ?? 1...1
-        var rows = try runner.rows(outages.map { ($0, seeds) }, progress: progress)
-        let pause = runner.pause
+        var rows = try runner.rows(outages.map { ($0, seeds) })
+        let pauses = outages.map(runner.pause)
 
-        let narrow = rows.indices.filter { options.seeds == nil && rows[$0].isWithin(pause, of: deadline) }
+        let narrow = rows.indices.filter { options.seeds == nil && rows[$0].isWithin(pauses[$0], of: deadline) }
         let further = narrow.map {
             (outages[$0], outages[$0].isPageDue ? Self.furtherSeedsOfPage : Self.furtherSeedsOfSilence)
         }
@@ -93,7 +100,7 @@ package struct OutageTest: Sendable {
             try row.explainingMissingPage(waiting: longestWait, with: runner)
         }
         self.deadline = deadline
-        self.pause = pause
+        pause = pauses.max() ?? .zero
         targets = runner.targets
         warmUp = runner.warmUp
     }

@@ -32,7 +32,7 @@ struct PrometheusQueries: PrometheusInspector {
 
             let ofConsul = alerts.filter(\.inputs.concernsConsul)
             // A constant, as in a dead man's switch, says nothing about Consul.
-            let related = ofConsul.filter { !$0.rule.query.selectors.isEmpty }.map(\.rule.name)
+            let related = ofConsul.filter { !$0.rule.isConstant }.map(\.rule.name)
             summary.unrelated = Set(summary.names).subtracting(related)
             summary.longestRange = ofConsul.map { (time: $0.inputs.history, rule: $0.rule.name) }.max {
                 $0.time < $1.time

@@ -58,7 +58,7 @@ struct RuleDiagnosis {
             }
             if wasFiring, isLowerLimit, fidelity != .health || needsSize {
                 return "it fires in the healthy cluster, which may lack the data or the traffic that raises \(name) in "
-                    + "production; add -from or -instances"
+                    + "production; add -from or -instances, or a load in a monitor's file"
                     + (hasSetup ? ", or make its cause in a given block a step" : "")
             }
         }

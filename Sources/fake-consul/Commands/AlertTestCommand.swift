@@ -133,8 +133,7 @@ struct AlertTestCommand {
         options.seeds = try call.seeds() ?? (cluster.seed ?? monitor.seed).map { $0...$0 }
         options.longestWait = rules.map { $0.longestWait + .seconds(60) } ?? .zero
 
-        let seeds = options.seeds ?? 1...1
-        guard seeds.count <= 1_000 else { throw CommandError("-seeds: must be at most 1000 seeds") }
+        guard (options.seeds?.count ?? 1) <= 1_000 else { throw CommandError("-seeds: must be at most 1000 seeds") }
 
         let reports = try ReportFiles(call, json: \OutageTest.json, html: \.html, junit: \.junit)
         try cluster.announceCopy(for: call, in: monitor)
@@ -151,8 +150,8 @@ struct AlertTestCommand {
             isCancelled: runtime.isCancelled
         )
         let result = Result { [monitor, options] in
-            let total = options.outages.count { !$0.isHealthy } * seeds.count
-            return try ProgressReporter.show(Progress(total: total, unit: "run")) { reporter in
+            // The results decide how many runs there are.
+            try ProgressReporter.show(Progress(total: nil, unit: "run")) { reporter in
                 try runtime.handlingSignals {
                     try OutageTest(monitor, options, with: runner, progress: reporter.record)
                 }
@@ -180,12 +179,12 @@ struct AlertTestCommand {
         parts += rules.map { paragraphs(about: $0, in: test) } ?? [test.scrapeTargets]
         parts.append(test.warnings.map { "Warning: " + $0 })
 
-        let outages = test.rows.filter { !$0.outage.isHealthy }
         let rows = test.rows.filter(\.isApplicable)
-        if outages.count <= 1, let row = test.rows.last {
-            parts.append(row.isApplicable ? [row.shown.description] : [])
-        } else if let row = rows.first(where: \.shown.verdict.isFailure) ?? rows.first(where: { !$0.shown.passed }) {
-            parts.append(["To see the events of an outage: " + row.shown.command])
+        let problem = rows.first(where: \.shown.verdict.isFailure) ?? rows.first { !$0.shown.passed }
+        if test.rows.count(where: { !$0.outage.isHealthy }) <= 1, let row = test.rows.last, row.isApplicable {
+            parts.append([row.shown.description])
+        } else if let problem {
+            parts.append(["To see the events of an outage: " + problem.shown.command])
         }
         return parts.filter { !$0.isEmpty }.map { $0.joined(separator: "\n") }.joined(separator: "\n\n")
     }

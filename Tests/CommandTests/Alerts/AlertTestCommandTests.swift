@@ -41,7 +41,7 @@ struct AlertTestCommandTests {
 
         let html = String(decoding: folder.content("a.html"), as: UTF8.self)
         expect(html, contains: #""alert":"Down""#)
-        expect(html, contains: #""pages":[81.65]"#)
+        expect(html, contains: #""pages":[96.65]"#)
     }
 
     @Test(arguments: [

@@ -134,6 +134,20 @@ extension AlertTestCommandTests {
         """
     }
 
+    private static let blocking = """
+        receiver "pager" {}
+        program "monitor" {
+          command = <<END
+        while :; do
+          curl -si "localhost:8500/v1/catalog/service/web?wait=150s&index=$index" > $TMPDIR/response
+          index=$(sed -n 's/X-Consul-Index: \\([0-9]*\\).*/\\1/p' $TMPDIR/response)
+          grep -q ServiceID $TMPDIR/response || { curl -sd empty pager; sleep 60; }
+        done
+        END
+        }
+
+        """
+
     private static let acls =
         #"config { acl { enabled = true  default_policy = "deny"  tokens { initial_management = "root"  agent = "root" } } }"#
 
@@ -164,6 +178,8 @@ extension AlertTestCommandTests {
             ("lost-quorum", slow(), .failed, "late: down to pager after 3m"),
             ("lost-quorum", slow(beside: "curl -s localhost:8500/v1/agent/self"), .failed, "late: down to pager"),
             ("token-without-rights,deleted-token", slow(), .passed, "2 outages: 2 skipped"),
+            // A lost right doesn't wake a blocking query.
+            ("token-without-rights", blocking, .failed, "late: empty to pager after 5m"),
             // Its results are only filtered once a check fails.
             ("token-without-rights", script, .failed, "no page within"),
             ("token-without-rights", slow(beside: "getent hosts web.service.consul"), .failed, "no page within"),
@@ -306,7 +322,7 @@ extension AlertTestCommandTests {
     }
 
     @Test(arguments: [
-        ("dead-server -deadline 90s", 16), ("dead-server", 1), ("election -group-wait 0s", 4), ("election", 1),
+        ("dead-server -deadline 90s", 8), ("dead-server", 1), ("election -group-wait 0s", 4), ("election", 1),
     ])
     func resultWithinOnePauseOfChanging_getsFurtherSeeds(flags: String, count: Int) async throws {
         let outcome = try await run("a.yml -json -only " + flags)

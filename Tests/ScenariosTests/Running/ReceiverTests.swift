@@ -83,6 +83,7 @@ struct ReceiverTests {
     @Test(arguments: [
         (message("firing"), true), (#"{"attachments":[{"title":"[FIRING:1] A (c2)"}]}"#, true),
         (#"{"payload":{"custom_details":{"firing":"Labels:\n - alertname = A\nSource: a"}}}"#, true),
+        (#"{"description":"x","details":{"firing":"Labels:\n - alertname = A\nSource: a"}}"#, true),
         (#"[{"Node":"c2","CheckID":"serfHealth","Status":"critical"}]"#, true),
         (#"[{"Key":"a"}]"#, false), (#"{"text":"c2 is down"}"#, false), ("c2 is down", false),
     ])

@@ -90,32 +90,24 @@ package final class JournalInspector {
         }
     }
 
-    /// A request to an agent that may belong to a monitor.
-    package struct MonitorRequest {
-        /// Its sender, its agent, its method and its path. The repetitions of a request have the same subject.
-        package let subject: String
-        package let start: Instant
-        /// Nil while it has no response.
-        package let end: Instant?
-        /// True if ACLs have denied it, or have hidden some of its results. DNS doesn't tell, so any error counts.
-        package let isRestricted: Bool
-    }
-
-    /// All requests to agents that the journal still has, without those of simulated clients. They include those of
-    /// the simulated Prometheus and exporter, and of the scenario's own steps.
+    /// The recent requests to agents in the order of their starts, without those of simulated clients. They include
+    /// those of watches, of the simulated Prometheus and exporter, and of the scenario's own steps.
     package var monitorRequests: [MonitorRequest] {
         let records = cluster.journal.after(0).filter {
             $0.agent < Instance.first && ($0.isOwn || $0.client != Request.inProcessAddress)
         }
-        return records.map { record in
-            MonitorRequest(
+        let requests = records.map { record in
+            // A DNS response doesn't say whether ACLs have caused its error.
+            let hasDNSError = record.dnsCode.map { $0 != 0 } ?? false
+            return MonitorRequest(
                 subject: "\(record.process ?? "") \(record.agent) \(record.method.name) \(record.path)",
                 start: record.at,
                 end: record.endedAt,
                 isRestricted: record.status == 403 || record.isFiltered || record.missingPermission != nil
-                    || record.dnsCode.map { $0 != 0 } == true
+                    || hasDNSError
             )
         }
+        return (requests + driver.world.watches.recentQueries).sorted { $0.start < $1.start }
     }
 
     /// Returns the requests of the code under test to agents after this number, including refused connections.

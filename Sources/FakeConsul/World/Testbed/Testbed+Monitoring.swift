@@ -15,9 +15,6 @@ extension Testbed {
         driver.world.runScript = run
     }
 
-    /// The last time at which ACLs have denied the query of a watch, or have hidden some of its results.
-    package var lastRestrictionOfWatch: Instant? { driver.world.watches.lastRestriction }
-
     /// The first host that a watch would really call: it is neither a webhook nor on this machine.
     package func outsideHandlerHost(besides webhooks: [String]) -> String? {
         let handlers = cluster.agents.flatMap { agent in

@@ -126,7 +126,9 @@ extension Page {
         in body: JSONValue?,
         withText text: String
     ) -> (firing: [[String: String]], resolved: [[String: String]]) {
-        let details = ["firing", "resolved"].map { body?.texts(at: "payload.custom_details." + $0)?.first }
+        let details = ["firing", "resolved"].map { status in
+            (body?.texts(at: "payload.custom_details." + status) ?? body?.texts(at: "details." + status))?.first
+        }
         let (firing, resolved) = text.cut(at: "Alerts Resolved:") ?? (text, "")
         return (labels(in: details[0] ?? firing.cut(at: "Alerts Firing:")?.1 ?? ""), labels(in: details[1] ?? resolved))
     }

@@ -3,33 +3,49 @@
 import FakeConsul
 
 /// What a monitor's requests to Consul show about the time from a run's first step on.
-///
-/// A monitor can repeat several requests, each at its own pace. A request *pauses* from its response until its next
-/// repetition, so a blocking query has next to no pause.
 struct MonitorActivity: Sendable {
+    /// The time in which the monitor notices no change in the cluster. A blocking query has next to none.
+    let pause: MonitorPause
+    /// The time in which it notices no change of its token. That change doesn't wake a blocking query.
+    let pauseOfTokens: MonitorPause
+    /// True if ACLs have denied a request, or have hidden some of its results.
+    let wasRestricted: Bool
+
+    /// The time within which a healthy cluster has checked the token of a request.
+    private static let authorizationTime = Duration.milliseconds(100)
+
+    init(in run: RunningScenario) {
+        let (start, end) = (run.scenario.steps.first?.at ?? .zero, run.end ?? run.now)
+        let all = run.testbed.journal.monitorRequests.filter { $0.start - run.startedAt < end }
+        let requests = all.map { request -> MonitorPause.Request in
+            (request.subject, request.start - run.startedAt..<(request.end.map { $0 - run.startedAt } ?? end))
+        }
+        let authorizations = requests.map { subject, time -> MonitorPause.Request in
+            (subject, time.lowerBound..<min(time.upperBound, time.lowerBound + Self.authorizationTime))
+        }
+
+        pause = MonitorPause(requests, from: start)
+        pauseOfTokens = MonitorPause(authorizations, from: start)
+        wasRestricted = zip(all, requests).contains { $0.isRestricted && $1.time.upperBound >= start }
+    }
+}
+
+/// The time for which a monitor doesn't look at the cluster.
+///
+/// A monitor can repeat several requests, each at its own pace. A request *pauses* from its end until its next
+/// repetition.
+struct MonitorPause: Sendable {
     /// A request. One without a response ends with the run.
     typealias Request = (subject: String, time: Range<Duration>)
 
     /// The longest pause of any request.
-    let longestPause: Duration
+    let longest: Duration
     /// The moment from which the monitor needs longest to look again: the times until each request's next repetition
     /// have their largest sum. For a monitor with a single loop, its longest pause begins then.
     let worstMoment: Duration
-    /// True if ACLs have denied a request, or have hidden some of its results.
-    private(set) var wasRestricted = false
 
     /// Limits the work for a monitor with very many requests.
     private static let maxPauses = 500
-
-    init(in run: RunningScenario) {
-        let (start, end) = (run.scenario.steps.first?.at ?? .zero, run.end ?? run.now)
-        let requests = run.testbed.journal.monitorRequests.filter { $0.start - run.startedAt < end }
-        let ends = requests.map { request in request.end.map { $0 - run.startedAt } ?? end }
-
-        self.init(zip(requests, ends).map { ($0.subject, $0.start - run.startedAt..<$1) }, from: start)
-        let ofWatch = run.testbed.lastRestrictionOfWatch.map { $0 - run.startedAt >= start } ?? false
-        wasRestricted = ofWatch || zip(requests, ends).contains { $0.isRestricted && $1 >= start }
-    }
 
     /// - Parameter requests: in the order of their starts.
     init(_ requests: [Request], from start: Duration) {
@@ -40,13 +56,13 @@ struct MonitorActivity: Sendable {
 
         // The first one wins a tie, and a pause that has begun before the start counts from then on.
         let soon = pauses.filter { $0.lowerBound <= start + longestPause }
-        let longest = soon.sorted { ($1.length, $0.lowerBound) < ($0.length, $1.lowerBound) }.prefix(Self.maxPauses)
-        let moments = longest.map { max($0.lowerBound, start) }.sorted().map { moment in
-            let waits = longest.filter { $0.contains(moment) }.map { $0.upperBound - moment }
+        let candidates = soon.sorted { ($1.length, $0.lowerBound) < ($0.length, $1.lowerBound) }.prefix(Self.maxPauses)
+        let moments = candidates.map { max($0.lowerBound, start) }.sorted().map { moment in
+            let waits = candidates.filter { $0.contains(moment) }.map { $0.upperBound - moment }
             return (time: moment, totalWait: waits.reduce(Duration.zero, +))
         }
 
-        self.longestPause = longestPause
+        longest = longestPause
         worstMoment = moments.max { $0.totalWait < $1.totalWait }?.time ?? start
     }
 

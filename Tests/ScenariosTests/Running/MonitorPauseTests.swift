@@ -5,23 +5,23 @@ import Testing
 
 @testable import Scenarios
 
-struct MonitorActivityTests {
+struct MonitorPauseTests {
     /// Returns the requests of half an hour, each of which takes `length` seconds.
     private func loop(
         _ subject: String,
         every period: Int,
         from first: Int,
         length: Int = 1
-    ) -> [MonitorActivity.Request] {
+    ) -> [MonitorPause.Request] {
         stride(from: first, to: 1_800, by: period).map {
             (subject, Duration.seconds($0)..<Duration.seconds($0 + length))
         }
     }
 
-    private func check(_ requests: [MonitorActivity.Request], worstMoment: Int, pause: Int) {
-        let activity = MonitorActivity(requests.sorted { $0.time.lowerBound < $1.time.lowerBound }, from: .seconds(900))
-        expectEqual(activity.worstMoment, .seconds(worstMoment))
-        expectEqual(activity.longestPause, .seconds(pause))
+    private func check(_ requests: [MonitorPause.Request], worstMoment: Int, pause: Int) {
+        let found = MonitorPause(requests.sorted { $0.time.lowerBound < $1.time.lowerBound }, from: .seconds(900))
+        expectEqual(found.worstMoment, .seconds(worstMoment))
+        expectEqual(found.longest, .seconds(pause))
     }
 
     @Test func loop_isSlowest_afterItsLastRequest() {
