@@ -227,7 +227,7 @@ def check_who_was_told():
             edit(pipeline / "alertmanager.yml", "  routes:", always)
             (pipeline / "start.sh").write_text('exec prometheus "$@"')
             edit(pipeline / "monitor.hcl", '"prometheus --', '"sh start.sh --')
-            flags = ["-only=dead-server", "-seed=1", "-warm-up=10s"]
+            flags = ["-only=dead-server", "-seed=1", "-warm-up=1m"]
             flags.append(f"-prometheus={pipeline / 'prometheus.yml'}")
             _, row = run("alerts", "test", pipeline / "monitor.hcl", *flags)["outages"]
         is_right = row["verdict"] == "failed" and re.search(text, row["reason"])
