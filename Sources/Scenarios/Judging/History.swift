@@ -38,7 +38,7 @@ struct History: Sendable {
 
     /// Adds reasons why some results of an expectation can't be trusted.
     ///
-    /// - Parameter first: true to show them in place of the reasons that it already has.
+    /// - Parameter first: true to put them before its other reasons. A result only shows the first one that applies.
     mutating func add(_ gaps: [Gap], to expectation: Int, first: Bool = false) {
         switch observations[expectation] {
         case .series(var series)?:

@@ -47,7 +47,7 @@ package struct FinishedRun: Sendable {
     let alerts: AlertSummary?
     /// See `AlertEvaluator.counterSlopes`. Only a control run has them.
     let counterSlopes: [String: Double]
-    /// Nil unless the run is one of `alerts test`.
+    /// Nil unless the run belongs to a row of `alerts test`.
     let monitorActivity: MonitorActivity?
     let requests: [RequestEvent]
     /// The number of requests to Consul.
@@ -94,7 +94,7 @@ package struct FinishedRun: Sendable {
         startedAt = start
         timeline = run.timeline
         notifications = run.notifications.map { (at: $0.at - start, text: $0.text) }.sorted { $0.at < $1.at }
-        monitorActivity = run.scenario.isMonitor ? MonitorActivity(in: run) : nil
+        monitorActivity = run.scenario.isMonitor && !run.scenario.isControlRun ? MonitorActivity(in: run) : nil
         requests = run.clients.requests
         code = CodeReport(run)
         consulRequestCount = run.clients.consulRequestCount + (code?.requests.count { $0.response == nil } ?? 0)

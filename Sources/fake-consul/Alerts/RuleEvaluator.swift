@@ -235,14 +235,18 @@ final class RuleEvaluator: AlertEvaluator {
         let new = periods.filter { alertmanager.canPage($0.alert) && $0.time.lowerBound > firstScrape }
         let ofAlerts = new.map { alert, time in
             let needed = groupWait + (alert.isFiring ? .zero : rules.file.rules[alert.rule].forDuration)
-            return needed - (min(time.upperBound, knownUntil) - time.lowerBound)
+            return needed - length(time)
         }
         return (ofRules + ofAlerts).min()
     }
 
+    /// Returns the length of a period so far.
+    private func length(_ time: Range<Instant>) -> Duration {
+        min(time.upperBound, knownUntil) - time.lowerBound
+    }
+
     func nearMiss(since time: Instant) -> String? {
         let new = periods.filter { $0.time.lowerBound > time && gaps[$0.alert.rule] == nil }
-        let length = { [knownUntil] (time: Range<Instant>) in min(time.upperBound, knownUntil) - time.lowerBound }
         let longest = new.max {
             ($0.alert.isFiring ? 1 : 0, length($0.time)) < ($1.alert.isFiring ? 1 : 0, length($1.time))
         }

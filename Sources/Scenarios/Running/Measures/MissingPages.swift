@@ -9,17 +9,17 @@ extension History {
     mutating func explainMissingPages(in run: RunningScenario, alerts: AlertSummary?) {
         for case (let index, let expected?) in run.resolved.expectations.enumerated()
         where expected.condition.measure == .pages {
-            guard let window = Window(run.resolved.period(of: index), in: self), window.start < window.end,
-                case .series(var series)? = observations[index]
-            else { continue }
+            guard let window = Window(run.resolved.period(of: index), in: self), window.start < window.end else {
+                continue
+            }
 
             let period = run.startedAt + window.start..<run.startedAt + window.end
             let parts = run.explanationsOfMissingPage(in: period, alerts: alerts ?? AlertSummary())
             guard !parts.isEmpty else { continue }
 
             // A failure only shows its first explanation.
-            series.gaps.insert(Gap(.failureOfLowerLimit, parts.joined(separator: "; "), effect: .explanation), at: 0)
-            observations[index] = .series(series)
+            let gap = Gap(.failureOfLowerLimit, parts.joined(separator: "; "), effect: .explanation)
+            add([gap], to: index, first: true)
         }
     }
 }

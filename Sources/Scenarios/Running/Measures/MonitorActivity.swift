@@ -2,12 +2,14 @@
 
 import FakeConsul
 
-/// What a monitor's requests to Consul show about the time from a run's first step on.
+/// A summary of a monitor's requests to Consul, from a run's first step on.
 struct MonitorActivity: Sendable {
     /// The time in which the monitor notices no change in the cluster. A blocking query has next to none.
-    let pause: MonitorPause
+    ///
+    /// Only a run whose steps all wait measures the pauses, because only the healthy cluster needs them.
+    private(set) var pause: MonitorPause?
     /// The time in which it notices no change of its token. That change doesn't wake a blocking query.
-    let pauseOfTokens: MonitorPause
+    private(set) var pauseOfTokens: MonitorPause?
     /// True if ACLs have denied a request, or have hidden some of its results.
     let wasRestricted: Bool
 
@@ -20,13 +22,15 @@ struct MonitorActivity: Sendable {
         let requests = all.map { request -> MonitorPause.Request in
             (request.subject, request.start - run.startedAt..<(request.end.map { $0 - run.startedAt } ?? end))
         }
+        wasRestricted = zip(all, requests).contains { $0.isRestricted && $1.time.upperBound >= start }
+        guard run.scenario.steps.allSatisfy(\.action.isWait) else { return }
+
         let authorizations = requests.map { subject, time -> MonitorPause.Request in
             (subject, time.lowerBound..<min(time.upperBound, time.lowerBound + Self.authorizationTime))
         }
 
         pause = MonitorPause(requests, from: start)
         pauseOfTokens = MonitorPause(authorizations, from: start)
-        wasRestricted = zip(all, requests).contains { $0.isRestricted && $1.time.upperBound >= start }
     }
 }
 
