@@ -2,7 +2,7 @@
 
 import FakeConsul
 
-/// What a run without some steps has recorded. Times count from its start.
+/// The pages and counters of a run without some steps. Times count from its start.
 struct ControlRun: Sendable {
     private(set) var pages: [(at: Duration, page: Page)] = []
     private(set) var end = Duration.zero

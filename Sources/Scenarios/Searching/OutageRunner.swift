@@ -17,7 +17,7 @@ struct OutageRunner: Sendable {
         }
     }
 
-    /// What the outages need of a healthy run.
+    /// The results of a healthy run that the outages use.
     private struct Baseline {
         let control: ControlRun
         let worstMoment: Duration
@@ -37,7 +37,7 @@ struct OutageRunner: Sendable {
     private static let shortestWait = Duration.seconds(1)
 
     /// - Parameters:
-    ///   - warmUp: nil for one that suits the kind of monitor.
+    ///   - warmUp: nil for the monitor's default warm-up.
     ///   - progress: gets the number of finished runs.
     init(
         _ monitor: Scenario,

@@ -22,7 +22,7 @@ extension LoadedRules: AlertRules {
         return needsSlopes ? ScrapeLog.slopeTime + max(ScrapeLog.slopeTime, longestInterval * 2) : nil
     }
 
-    /// Returns true if a metric only grows. Relabelling can have renamed one that the catalog doesn't know.
+    /// Returns true if a metric only grows. If relabelling renames metrics, any of them may be a counter.
     private func isCounter(_ name: String) -> Bool {
         catalog.onlyGrows(series: name) || options.scraping.jobs.contains(where: \.renamesMetrics)
     }
