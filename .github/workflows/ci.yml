@@ -69,8 +69,8 @@ jobs:
       - run: apt-get update && apt-get install -y --no-install-recommends default-jdk-headless nodejs python3
       - run: swift build --product fake-consul
       - run: python3 -c 'import tracing; assert tracing.is_permitted()'
-        working-directory: Tests/Clients
-      - run: python3 Tests/Clients/virtual_time.py .build/debug/fake-consul verdicts load real-time
+        working-directory: Tests/EndToEnd/support
+      - run: python3 Tests/EndToEnd/exam/virtual_time.py .build/debug/fake-consul verdicts load real-time
 
   # The daily run also has Debian's build of Swift 6.2, with lower limits for the type checker: see .ci/oldest-swift.
   oldest-swift:

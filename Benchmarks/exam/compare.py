@@ -19,7 +19,7 @@ import tempfile
 import threading
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "Tests/Clients"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "Tests/EndToEnd/exam"))
 from proxies import HAPROXY_CONFIGURATION, HAPROXY_STATE, TRAEFIK, TRAEFIK_STATE
 
 JARS = {

@@ -27,7 +27,7 @@ struct DatacenterCopyTests {
 
     // MARK: Equality with the source
 
-    /// `Tests/Clients/datacenter_copy.py` repeats this after a whole day.
+    /// `Tests/EndToEnd/cluster/datacenter_copy.py` repeats this after a whole day.
     @Test(arguments: releases)
     func responses_equalThoseOfTheSource_atOnceAndLater(release: String) throws {
         let world = TestWorld(try Self.plan(DatacenterSource.read(Self.snapshot(release))))
