@@ -166,15 +166,6 @@ package class Testbed {
         }
     }
 
-    /// Returns true if the agents' `telemetry` settings block or rename a metric.
-    package func hides(_ metric: Metric) -> Bool {
-        !metric.isProcessMetric
-            && cluster.agents.allSatisfy { agent in
-                agent.configuration.telemetry.metricsPrefix != "consul"
-                    || !metric.names.contains(where: agent.metrics.allows)
-            }
-    }
-
     // MARK: Choosing agents
 
     /// Returns the agents that a selector names. Without a selector, returns the client agents, or the servers if there
