@@ -55,7 +55,7 @@ extension Tracee {
         let start = time(nil) - 1
         return .then { [self] result in
             guard result >= 0 else {
-                recordLimit(causing: Int32(-result), at: path)
+                recordLimitation(causing: Int32(-result), at: path)
                 return result
             }
 
@@ -83,7 +83,7 @@ extension Tracee {
         return status.st_ino
     }
 
-    /// Notices that an overlay has refused to rename a folder. See `Limit.renamedFolders`.
+    /// Notices that an overlay has refused to rename a folder. See `Limitation.renamedFolders`.
     func rename(_ old: SystemCall.FileArgument, to new: SystemCall.FileArgument) throws -> SystemCall.Action {
         let action = try change(new, needsSpace: .never)
         guard case .observe(let call) = action, tracer.machines.storage != nil, !MountPlan.isPrivileged else {
@@ -115,7 +115,7 @@ extension Tracee {
     }
 
     /// Notices an error that the real computer would not have returned.
-    private func recordLimit(causing error: Int32, at path: String) {
+    private func recordLimitation(causing error: Int32, at path: String) {
         guard tracer.machines.storage != nil, [ENOSPC, EROFS, EOVERFLOW].contains(error) else { return }
 
         let (folder, cure) = (Files.directory(of: path), "name that folder in shared_folders")

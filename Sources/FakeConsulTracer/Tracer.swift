@@ -52,7 +52,7 @@ final class Tracer: ProgramHost {
     private var result = RunRemarks()
     /// The end of the first start of each replica with `starts_in`; `.latest` once it has tried to listen.
     private var slowStarts: [String: Instant] = [:]
-    private var ownEncounters: [LimitEncounter] = []
+    private var ownEncounters: [LimitationEncounter] = []
     private let logFile: Int32?
     private var isStopped = false
     /// The CPU time since the programs have last slept, and the real time and the CPU clocks at its last update.
@@ -93,9 +93,9 @@ final class Tracer: ProgramHost {
     var disks: any MachineDisks { machines }
     var hasGaps: Bool { !(result.gaps + network.gaps + testbed.healthCheckGaps + testbed.watchGaps).isEmpty }
 
-    var encounters: [LimitEncounter] {
+    var encounters: [LimitationEncounter] {
         let withoutPort = slowStarts.filter { $0.value < testbed.now }.keys.sorted().map {
-            LimitEncounter(
+            LimitationEncounter(
                 .startWithoutPort,
                 "\($0) never listened, so starts_in had no effect: let its command sleep first"
             )
@@ -188,9 +188,9 @@ final class Tracer: ProgramHost {
         result.notes = Array((result.notes + [note]).unique.prefix(Self.maxRemarks))
     }
 
-    /// Records that a program has met a limit now.
-    func record(_ limit: Limit, _ detail: String, lostTime: Duration? = nil) {
-        var encounter = LimitEncounter(limit, detail, at: testbed.now)
+    /// Records that a program has met a limitation now.
+    func record(_ limitation: Limitation, _ detail: String, lostTime: Duration? = nil) {
+        var encounter = LimitationEncounter(limitation, detail, at: testbed.now)
         encounter.lostTime = lostTime
         ownEncounters.record(encounter)
     }
@@ -199,7 +199,7 @@ final class Tracer: ProgramHost {
         guard !exchange(&hasChangedUserDisk, with: true) else { return }
 
         let text = "a program has changed \(path) on your disk, which all machines and runs share here: use $TMPDIR"
-        result.notes.insert(LimitEncounter(.sharedDisk, text).text, at: 0)
+        result.notes.insert(LimitationEncounter(.sharedDisk, text).text, at: 0)
     }
 
     func recordListening(of program: TracedProgram) {
@@ -325,7 +325,7 @@ final class Tracer: ProgramHost {
     /// Runs the threads until all sleep. Then takes their output, or starts a program, which may wake them again.
     private func settle() {
         while !isStopped {
-            checkLimits()
+            checkLimitations()
             if events.isEmpty {
                 idleDetector.yield()
             }
@@ -402,7 +402,7 @@ final class Tracer: ProgramHost {
     }
 
     /// Ends the run if it is cancelled, or if the programs never sleep. Only CPU time counts, so load has no effect.
-    private func checkLimits() {
+    private func checkLimitations() {
         let now = IdleDetector.time(of: CLOCK_MONOTONIC)
         guard let (time, checkedAt, earlierClocks) = busy else {
             busy = (.zero, now, nil)

@@ -100,7 +100,7 @@ struct ScriptedExam: @unchecked Sendable {
 private final class ScriptedHost: ProgramHost {
     let testbed: Testbed
     var hasGaps: Bool { script.hasGaps }
-    let encounters: [LimitEncounter] = []
+    let encounters: [LimitationEncounter] = []
     let disks: any MachineDisks = UserDisk()
 
     private let script: ScriptedExam

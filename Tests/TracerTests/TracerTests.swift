@@ -184,7 +184,7 @@ struct TracerTests {
             variables: ["TMPDIR=\(path)/own"],
             with: Self.sharedDisk
         )
-        let warning = "on your disk, which all machines and runs share here: use $TMPDIR (limit: shared disk)"
+        let warning = "on your disk, which all machines and runs share here: use $TMPDIR (limitation: shared disk)"
         expectEqual(output, file.map { "a program has changed \(path)/\($0) \(warning)" } ?? "")
     }
 

@@ -185,13 +185,13 @@ final class ProgramNetwork {
     var gaps: [String] { missingServers.filter { !Self.mayBeClosed($0) }.map(gap).unique }
 
     /// The servers that may exist for the program on a real machine.
-    var encounters: [LimitEncounter] {
+    var encounters: [LimitationEncounter] {
         missingServers.compactMap { address in
             let isOfConsul = [8_502, 8_503].contains(address.port)
             guard isOfConsul || !Self.mayBeClosed(address) else { return nil }
 
             let text = isOfConsul ? "the program needs Consul's gRPC port, which is not simulated" : gap(for: address)
-            return LimitEncounter(.outsideServer, text, at: refusedAddresses[address])
+            return LimitationEncounter(.outsideServer, text, at: refusedAddresses[address])
         }
     }
 

@@ -22,8 +22,8 @@ struct Judgement: Sendable {
     var remark: String?
     /// The kinds of result that the verdict is. Only the gaps for one of them concern it.
     var results: Gap.Results
-    /// True if a limit of the simulation has withdrawn the result.
-    var hasMetLimit = false
+    /// True if a limitation of the simulation has withdrawn the result.
+    var hasMetLimitation = false
 
     init(_ verdict: Verdict, at time: Duration? = nil) {
         self.verdict = verdict
@@ -43,7 +43,7 @@ struct Judgement: Sendable {
             verdict = .inconclusive((verdict.isFailure ? verdict.reason + ", but " : "") + gap.reason)
             withdrawnAt = failedAt.take()
             results = []
-            hasMetLimit = gap.isOfLimit
+            hasMetLimitation = gap.isOfLimitation
             remark = gap.reason
             return
         }

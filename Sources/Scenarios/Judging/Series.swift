@@ -177,7 +177,7 @@ struct Gap {
     var trial: Range<Duration>?
     /// If set, the gap only concerns a time limit that was met with less than this to spare.
     var margin: Duration?
-    private(set) var isOfLimit = false
+    private(set) var isOfLimitation = false
 
     init(_ results: Results, _ reason: String, effect: Effect = .inconclusive) {
         self.results = results
@@ -185,8 +185,8 @@ struct Gap {
         self.effect = effect
     }
 
-    init(_ results: Results, _ encounter: LimitEncounter, advice: String = "", effect: Effect = .inconclusive) {
+    init(_ results: Results, _ encounter: LimitationEncounter, advice: String = "", effect: Effect = .inconclusive) {
         self.init(results, encounter.text + advice, effect: effect)
-        isOfLimit = true
+        isOfLimitation = true
     }
 }

@@ -190,7 +190,7 @@ struct NameResolver {
             text = never
         case .journal:
             return nil
-        case .rules, .command:
+        case .clientRules, .command:
             let field = "\(path).\(expectation.assertion.kindName)"
             guard !programs.isEmpty else { throw FakeConsulError("needs a program", field: field) }
             guard expectation.at == nil, expectation.after.isEmpty, expectation.during.isEmpty else {

@@ -41,7 +41,9 @@ struct ResolvedScenario {
         return all.compactMap { path, condition in condition.map { (path, $0) } }
     }
 
-    var alertConditions: [(path: String, condition: Condition)] { conditions.filter { scenario.needsRules(for: $1) } }
+    var alertConditions: [(path: String, condition: Condition)] {
+        conditions.filter { scenario.needsAlertRules(for: $1) }
+    }
 
     /// The conditions that start a step or a load.
     var startConditions: [Condition] { (triggers + starts.compactMap { $0 }).compactMap(\.condition) }
@@ -84,7 +86,7 @@ struct ResolvedScenario {
             program.readiness.isEmpty ? nil : try names.condition(program.readiness, at: "program[\(index)].ready")
         }
 
-        if let index = readiness.firstIndex(where: { $0.map(scenario.needsRules) == true }) {
+        if let index = readiness.firstIndex(where: { $0.map(scenario.needsAlertRules) == true }) {
             throw FakeConsulError("alerts start only after all programs are ready", field: "program[\(index)].ready")
         }
         for case (let index, let condition?) in readiness.enumerated() where condition.countsRequests {
@@ -175,7 +177,7 @@ struct ResolvedScenario {
 }
 
 extension Scenario {
-    func needsRules(for condition: Condition) -> Bool {
+    func needsAlertRules(for condition: Condition) -> Bool {
         condition.measure == .alerts || condition.measure == .pages && hasRuleFiles
     }
 

@@ -196,7 +196,7 @@ public struct Expect: Sendable {
         /// An assertion on the request journal.
         case journal(JournalMatch, JournalExpectation)
         /// The programs of a scenario file violate no rule, apart from those with these names.
-        case rules(without: [String])
+        case clientRules(without: [String])
         /// A shell command that reads the history of a file's programs exits with status 0.
         case command(String)
     }
@@ -315,10 +315,10 @@ extension Expect.Assertion: CodecRepresentable {
             Field<[String]>.texts("without", upTo: 100, "The rules that the programs may violate."),
             make: { isExpected, exceptions in
                 guard isExpected else { throw FakeConsulError("must be true", field: "rules") }
-                return .rules(without: try ClientRule.named(exceptions, field: "without").map(\.name).sorted())
+                return .clientRules(without: try ClientRule.named(exceptions, field: "without").map(\.name).sorted())
             }
         ) {
-            if case .rules(let exceptions) = $0 { (true, exceptions) } else { nil }
+            if case .clientRules(let exceptions) = $0 { (true, exceptions) } else { nil }
         },
         Codec(
             "command",
@@ -340,7 +340,7 @@ extension Expect {
             case .that(let condition, within: let limit?): "\(condition) within \(GoDuration.format(limit))"
             case .always(let condition): "always \(condition)"
             case .never(let condition): "never \(condition)"
-            case .rules: "no rule is violated"
+            case .clientRules: "no rule is violated"
             case .journal, .command: assertion.json.memberText
             }
 

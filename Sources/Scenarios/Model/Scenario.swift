@@ -68,8 +68,9 @@ public struct Scenario: Sendable {
     package var counterSlopes: [String: Double] = [:]
     /// True if only its pages and its counters matter. See `ControlRuns`.
     var isControlRun = false
-    /// True if its programs are all part of a monitor. Its jobs are then its setup, and the steps wait for them.
-    var isMonitor = false
+    /// True in `alerts test`, where all programs are part of a monitor. Its jobs are then its setup, and the steps wait
+    /// for them.
+    var isOutageTest = false
     /// The user's programs. Only a file can have them, because only the command can run them.
     package var programs: [Program] = []
     var probes: [Probe] = []

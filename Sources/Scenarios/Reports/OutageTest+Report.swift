@@ -90,7 +90,7 @@ extension OutageTest {
     package var warnings: [String] {
         let ofPrograms = rows.filter { $0.shown.scenario.alertRules == nil }.flatMap { $0.shown.checks[0].warnings }
         // Only the first run may have created the file.
-        let ofFiles = allRuns.flatMap(\.warnings).filter { $0.hasSuffix(Limit.sharedDisk.mention) }.prefix(1)
+        let ofFiles = allRuns.flatMap(\.warnings).filter { $0.hasSuffix(Limitation.sharedDisk.mention) }.prefix(1)
         return (rows.flatMap { $0.shown.record.alerts?.assumptions ?? [] } + ofPrograms + ofFiles).unique.filter(
             isRelevant
         )

@@ -74,11 +74,11 @@ final class DefaultEnd {
             let text =
                 "a session or a check can take \(brief(longestExpiry)) to expire, but the default duration only allows "
                 + "\(brief(Self.maxExpiry)) for that; set a duration"
-            run.warn(LimitEncounter(.longTTLs, text).text)
+            run.warn(LimitationEncounter(.longTTLs, text).text)
         }
 
         // The `at` of an outage's silence is that of its first step, which has passed.
-        let timeLimit = run.scenario.isMonitor ? .zero : run.resolved.longestTimeLimit
+        let timeLimit = run.scenario.isOutageTest ? .zero : run.resolved.longestTimeLimit
         let wait = max(timeLimit, min(longestExpiry, Self.maxExpiry), timeToPage)
         let end = lastFinish - run.startedAt + Scenario.timeAfterSteps + wait
         run.setEnd(min(end.roundedDown(to: Self.precision), Scenario.durationRange.upperBound))
@@ -97,7 +97,7 @@ extension ResolvedScenario {
     /// The longest sum of an expectation's `at` and its time limit.
     fileprivate var longestTimeLimit: Duration {
         let times = zip(scenario.expectations, expectations).map { expect, expected -> Duration in
-            if case .rules = expect.assertion {
+            if case .clientRules = expect.assertion {
                 return RuleChecker.maxRecoveryTime
             }
             return (expect.at ?? .zero) + (expected?.expectation.timeLimit ?? .zero)

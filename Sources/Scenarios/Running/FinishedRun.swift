@@ -24,7 +24,7 @@ package struct FinishedRun: Sendable {
 
     /// Violated invariants, unexpected exits, and steps that did not run.
     private(set) var findings: [Violation] = []
-    /// The times of the findings that don't count, because a limit can have caused them.
+    /// The times of the findings that don't count, because a limitation can have caused them.
     private(set) var withdrawnTimes: [Duration] = []
     /// The invariants that were not violated, and the doubts about the whole run.
     private(set) var invariantChecks: [Check]
@@ -72,7 +72,7 @@ package struct FinishedRun: Sendable {
 
     init(_ run: RunningScenario, _ history: History, _ problem: Problem?, realAlerts: AlertSummary?) {
         let testbed = run.testbed
-        let limits = LimitLog(run)
+        let limitations = LimitationLog(run)
         let start = run.startedAt
         resolved = run.resolved
         seed = testbed.seed
@@ -87,14 +87,14 @@ package struct FinishedRun: Sendable {
         counterSlopes = run.scenario.isControlRun ? run.alerts?.counterSlopes ?? [:] : [:]
         warnings = run.warnings + (run.programs?.warnings ?? []) + run.coverageWarnings + (alerts?.assumptions ?? [])
         warnings += realAlerts?.unsimulatedAlerts.map(\.encounter.text) ?? []
-        remarks = limits.encounters.map(\.text) + [run.catalogConflict()].compactMap { $0 }
+        remarks = limitations.encounters.map(\.text) + [run.catalogConflict()].compactMap { $0 }
         isIncomplete = run.isIncomplete
         hasJournalOverflowed = testbed.journal.newestRequest > UInt64(RunningScenario.journalCapacity)
 
         startedAt = start
         timeline = run.timeline
         notifications = run.notifications.map { (at: $0.at - start, text: $0.text) }.sorted { $0.at < $1.at }
-        monitorActivity = run.scenario.isMonitor && !run.scenario.isControlRun ? MonitorActivity(in: run) : nil
+        monitorActivity = run.scenario.isOutageTest && !run.scenario.isControlRun ? MonitorActivity(in: run) : nil
         requests = run.clients.requests
         code = CodeReport(run)
         consulRequestCount = run.clients.consulRequestCount + (code?.requests.count { $0.response == nil } ?? 0)
@@ -118,15 +118,19 @@ package struct FinishedRun: Sendable {
             }
         }
         for (violation, inputs) in run.findings {
-            add(violation, dependingOn: inputs, limits)
+            add(violation, dependingOn: inputs, limitations)
         }
     }
 
-    /// Adds a finding, or else a doubt if a limit can have caused it.
-    private mutating func add(_ violation: Violation, dependingOn inputs: Limit.Inputs, _ limits: LimitLog) {
+    /// Adds a finding, or else a doubt if a limitation can have caused it.
+    private mutating func add(
+        _ violation: Violation,
+        dependingOn inputs: Limitation.Inputs,
+        _ limitations: LimitationLog
+    ) {
         let details = violation.text.dropFirst(violation.what.count + 2)
         let failure = Verdict.failed(details.isEmpty ? "it failed" : String(details))
-        let verdict = limits.outcome(failure, at: violation.at, dependingOn: inputs).judgement.verdict
+        let verdict = limitations.outcome(failure, at: violation.at, dependingOn: inputs).judgement.verdict
         if verdict.isFailure {
             findings.append(violation)
         } else {

@@ -16,14 +16,15 @@ extension History {
             triggers[condition.text] = run.sources[condition].series
         }
 
-        let limits = LimitLog(run)
+        let limitations = LimitationLog(run)
         for index in resolved.expectations.indices {
             // The alerts are only evaluated at the end, which an aborted run has not reached.
-            let needsRules = resolved.expectations[index].map { run.scenario.needsRules(for: $0.condition) } ?? false
-            guard let window = Window(resolved.period(of: index), in: self), ending != .abort || !needsRules else {
+            let needsAlertRules =
+                resolved.expectations[index].map { run.scenario.needsAlertRules(for: $0.condition) } ?? false
+            guard let window = Window(resolved.period(of: index), in: self), ending != .abort || !needsAlertRules else {
                 continue
             }
-            observations[index] = run.observation(for: index, in: window, limits)
+            observations[index] = run.observation(for: index, in: window, limitations)
         }
     }
 
@@ -41,16 +42,20 @@ extension History {
 }
 
 extension RunningScenario {
-    fileprivate func observation(for index: Int, in window: Window, _ limits: LimitLog) -> History.Observation? {
+    fileprivate func observation(
+        for index: Int,
+        in window: Window,
+        _ limitations: LimitationLog
+    ) -> History.Observation? {
         switch scenario.expectations[index].assertion {
         case .that, .always, .never:
-            return resolved.expectations[index].map { .series(series(for: $0, in: window, limits)) }
+            return resolved.expectations[index].map { .series(series(for: $0, in: window, limitations)) }
         case .journal(let match, let expectation):
             // The journal has its own judge, which the Swift API and the control API share.
             let verdict = testbed.journal.verify(JournalCheck(restrict(match, to: window), expectation)).verdict
-            return .outcome(limits.outcome(verdict, at: window.end, dependingOn: [.programs, .requests]))
-        case .rules(let exceptions):
-            return programs?.checkRules(without: exceptions, limits).map(History.Observation.outcome)
+            return .outcome(limitations.outcome(verdict, at: window.end, dependingOn: [.programs, .requests]))
+        case .clientRules(let exceptions):
+            return programs?.checkClientRules(without: exceptions, limitations).map(History.Observation.outcome)
         case .command:
             return nil
         }
@@ -59,15 +64,15 @@ extension RunningScenario {
     private func series(
         for expected: ResolvedScenario.ExpectedCondition,
         in window: Window,
-        _ limits: LimitLog
+        _ limitations: LimitationLog
     ) -> Series {
         let source = sources[expected.condition]
         let own = source.gaps(for: expected.expectation, in: window)
-        let ofLimits = limits.gaps(for: source.inputs, in: window)
+        let ofLimitations = limitations.gaps(for: source.inputs, in: window)
 
         var series = source.series
-        // The first gap is shown, and a source of pages knows the cure for a limit.
-        series.gaps = source is any PagingSource ? lackOfStep(for: expected) + own + ofLimits : ofLimits + own
+        // The first gap is shown, and a source of pages knows the cure for a limitation.
+        series.gaps = source is any PagingSource ? lackOfStep(for: expected) + own + ofLimitations : ofLimitations + own
         return series
     }
 }

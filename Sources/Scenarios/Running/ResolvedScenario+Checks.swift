@@ -22,7 +22,7 @@ extension ResolvedScenario {
             if case .callers(_, let service, _, _, _) = load.clients, testbed.state.forwardingServices.contains(service)
             {
                 let problem = "simulated callers can't reach the program behind forward"
-                throw Limit.forwarding.error(problem, field: "load[\(index)].service")
+                throw Limitation.forwarding.error(problem, field: "load[\(index)].service")
             }
             guard let via = load.via else { continue }
             try Self.at("load[\(index)].via") { () throws(FakeConsulError) in try validator.check(via) }
@@ -37,7 +37,7 @@ extension ResolvedScenario {
         if !(testbed is EmbeddedTestbed) {
             try checkOutsideCallsInRealTime(on: testbed)
         }
-        try checkLimits(of: actions, on: testbed, with: validator)
+        try checkLimitations(of: actions, on: testbed, with: validator)
 
         for (index, expectation) in scenario.expectations.enumerated() {
             guard case .journal(let match, _) = expectation.assertion else { continue }
@@ -66,7 +66,7 @@ extension ResolvedScenario {
     private func checkPrograms(on testbed: Testbed, with validator: StepValidator) throws(FakeConsulError) {
         guard !scenario.programs.isEmpty else { return }
         guard testbed.state.forwardingServices.isEmpty || !scenario.declaresPrograms else {
-            throw Limit.forwarding.error("forward cannot be combined with programs", field: "instances")
+            throw Limitation.forwarding.error("forward cannot be combined with programs", field: "instances")
         }
 
         for (index, program) in scenario.programs.enumerated() {

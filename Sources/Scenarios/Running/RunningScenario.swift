@@ -43,7 +43,7 @@ package final class RunningScenario {
     var kvHistory = KVHistoryRecorder()
     var timeline: Timeline
     /// The failures besides those of expectations, such as violated invariants, and steps that did not run.
-    private(set) var findings: [(violation: Violation, inputs: Limit.Inputs)] = []
+    private(set) var findings: [(violation: Violation, inputs: Limitation.Inputs)] = []
     private(set) var warnings: [String] = []
     /// The invariants that were not violated, and the doubts about the whole run.
     private(set) var invariantChecks: [Check] = []
@@ -266,7 +266,7 @@ package final class RunningScenario {
         sources.record()
         scenario.duration.map { setEnd($0) }
         steps.begin()
-        if resolved.startConditions.contains(where: scenario.needsRules) {
+        if resolved.startConditions.contains(where: scenario.needsAlertRules) {
             followAlerts()
         }
         evaluate()
@@ -340,12 +340,12 @@ package final class RunningScenario {
 
     /// Fails the run, which continues. Only the first violation of each kind is kept.
     ///
-    /// - Parameter inputs: the parts of the run that it depends on. A limit of these can make it inconclusive.
+    /// - Parameter inputs: the parts of the run that it depends on. A limitation of these can make it inconclusive.
     func recordViolation(
         _ what: String,
         _ details: String? = nil,
         at time: Duration? = nil,
-        dependingOn inputs: Limit.Inputs = []
+        dependingOn inputs: Limitation.Inputs = []
     ) {
         guard !findings.contains(where: { $0.violation.what == what }) else { return }
         findings.append(((what, what + (details.map { ": " + $0 } ?? ""), time ?? max(now, .zero)), inputs))
@@ -374,7 +374,7 @@ package final class RunningScenario {
     private func endIfDue() {
         guard hasEnded, !isOver, !exchange(&isEnding, with: true) else { return }
 
-        programs?.endRules()
+        programs?.endClientRules()
         steps.checkCompletion()
         // The scenario's faults must not outlast it for a job. Otherwise, healing must not decide a response.
         if let problem = programs?.unfinishedJob {
@@ -459,7 +459,7 @@ package final class RunningScenario {
         }
         guard isCommand else {
             let text = "\(problem) \(limit) after the end; if it needs longer, increase convergence_timeout"
-            let outcome = LimitLog(self).outcome(.failed(text), at: now, dependingOn: .programs)
+            let outcome = LimitationLog(self).outcome(.failed(text), at: now, dependingOn: .programs)
             let verdict = outcome.judgement.verdict
             return finish(with: (verdict.isFailure ? .notConverged : .aborted, verdict.reason))
         }
@@ -550,7 +550,7 @@ package final class RunningScenario {
         }
 
         programs.check(with: command) { [self] verdict in
-            let outcome = LimitLog(self).outcome(verdict, at: end ?? now, dependingOn: [.programs, .healthChecks])
+            let outcome = LimitationLog(self).outcome(verdict, at: end ?? now, dependingOn: [.programs, .healthChecks])
             history?.observations[index] = .outcome(outcome)
             runChecks(expectations.dropFirst())
         }
@@ -590,7 +590,7 @@ package final class RunningScenario {
 
     /// Ends the scenario now. The history only has what the run has observed so far.
     private func historyOfAbort() -> History {
-        programs?.endRules()
+        programs?.endClientRules()
         guard hasBegun else {
             startedAt = testbed.now
             recorder?.origin = startedAt

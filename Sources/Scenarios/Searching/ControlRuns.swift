@@ -67,12 +67,12 @@ final class ControlRuns: Sendable {
             if let steps = run.causes(of: expected) {
                 run.subtract(control(without: steps, in: run), without: steps, from: expected)
             } else if expected.expectation.acceptsZero,
-                let limit = run.remarks.first(where: { $0.hasSuffix(Limit.outsideServer.mention) }),
+                let limitation = run.remarks.first(where: { $0.hasSuffix(Limitation.outsideServer.mention) }),
                 run.scenario.stepsWithEffect.isEmpty
                     || !control(without: run.scenario.stepsWithEffect, in: run).pages.isEmpty
             {
                 // A monitor may page because it can't reach a server that the simulation lacks.
-                run.history.add([Gap(.failure, "a page comes without any step, and " + limit)], to: index)
+                run.history.add([Gap(.failure, "a page comes without any step, and " + limitation)], to: index)
             }
         }
     }
@@ -222,7 +222,7 @@ extension FinishedRun {
 extension ScenarioRun {
     /// Judges a run that can't be repeated, because the user's own code takes part in it.
     init(withoutControlRuns run: FinishedRun) {
-        let warning = LimitEncounter(.controlRuns, "no control run has checked which step a page belongs to").text
+        let warning = LimitationEncounter(.controlRuns, "no control run has checked which step a page belongs to").text
         var run = run
         for index in run.resolved.expectations.indices where run.pageExpectation(at: index).flatMap(run.causes) != nil {
             let needsPage = run.resolved.expectations[index]?.expectation.needsEvent == true

@@ -203,7 +203,7 @@ extension Scenario {
         }
 
         var monitor = self
-        monitor.isMonitor = true
+        monitor.isOutageTest = true
         monitor.configuration = configuration.isEmpty ? "" : parsedConfiguration.prettyJSON
         monitor.clients = max(clients, 3, replicaNames.count + 2)
         monitor.datacenters = datacenters(withAtLeast: max(3, replicaNames.count + 2))

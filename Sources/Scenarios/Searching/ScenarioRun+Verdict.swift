@@ -37,8 +37,8 @@ extension ScenarioRun {
 
     /// A reason why the run would not pass even if it met all its expectations.
     package var problemBesidesExpectations: String? {
-        let ofRules = ClientRule.all.map(\.violationTitle)
-        let failures = findings.filter { !ofRules.contains($0.what) }.map(\.text)
+        let ofClientRules = ClientRule.all.map(\.violationTitle)
+        let failures = findings.filter { !ofClientRules.contains($0.what) }.map(\.text)
         let gaps = otherChecks.filter { !$0.verdict.isPass }.map { "\($0.name): \($0.verdict.reason)" }
         return (problem?.reason ?? (failures + gaps).first).map(hidingSecrets)
     }

@@ -38,7 +38,7 @@ public struct ScenarioRun: Sendable {
     /// True if a check is undecided although there was something to observe, so that it may hide a violation.
     var lacksData: Bool {
         record.invariantChecks.contains { !$0.verdict.isPass }
-            || checks.contains { !$0.verdict.isPass && ($0.hasMetLimit || record.hasJournalOverflowed) }
+            || checks.contains { !$0.verdict.isPass && ($0.hasMetLimitation || record.hasJournalOverflowed) }
     }
     /// The findings that don't change the verdict.
     private(set) var warnings: [String] = []

@@ -20,7 +20,7 @@ package final class ScenarioRunner: Sendable {
 
     let isCancelled: @Sendable () -> Bool
     private let engine: Engine?
-    private let loadRules: @Sendable (Scenario) throws -> Scenario
+    private let loadAlertRules: @Sendable (Scenario) throws -> Scenario
     private let controls = ControlRuns()
     private let freeJobs: Locked<[Int]>
     private let jobEnded = ConditionVariable()
@@ -29,13 +29,13 @@ package final class ScenarioRunner: Sendable {
 
     /// - Parameters:
     ///   - engine: nil to reject scenarios with programs.
-    ///   - loadRules: returns a scenario with its `alertRules`, if it needs any.
+    ///   - loadAlertRules: returns a scenario with its `alertRules`, if it needs any.
     package init(
         _ engine: Engine? = nil,
         isCancelled: @escaping @Sendable () -> Bool = { false },
-        loadRules: @escaping @Sendable (Scenario) throws -> Scenario = { $0 }
+        loadAlertRules: @escaping @Sendable (Scenario) throws -> Scenario = { $0 }
     ) {
-        self.loadRules = loadRules
+        self.loadAlertRules = loadAlertRules
         self.engine = engine
         self.isCancelled = isCancelled
         freeJobs = Locked(Array(0..<(engine?.jobs ?? 0)))
@@ -70,7 +70,7 @@ package final class ScenarioRunner: Sendable {
 
     /// Returns a scenario with its alert rules, and with the slopes of the counters that those read.
     package func withRules(_ scenario: Scenario, _ settings: RunSettings) throws(FakeConsulError) -> Scenario {
-        var scenario = try Result { try loadRules(scenario) }.mapError(Self.error).get()
+        var scenario = try Result { try loadAlertRules(scenario) }.mapError(Self.error).get()
         scenario.counterSlopes = controls.counterSlopes(of: scenario, seed: settings.schedule.seed) {
             control throws(FakeConsulError) in try runOnce(control, RunSettings(seed: settings.schedule.seed))
         }

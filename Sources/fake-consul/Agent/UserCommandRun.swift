@@ -21,7 +21,7 @@ final class UserCommandRun {
     private let process: AgentProcess
     private let launcher: ProgramLauncher
     private var scenario: RunningScenario?
-    private var overload: OverloadMonitor?
+    private var overload: OverloadWatchdog?
     private var isRunning = false
     private var isEnding = false
     /// True until the scenario's other programs have exited.
@@ -103,7 +103,7 @@ final class UserCommandRun {
             let variables = ProgramLaunch.merge(environment, over: process.host.environmentForPrograms)
             return launch(with: variables, onLine: readsOutput ? command.onLine : nil) { [self] status in
                 if wasOverloaded {
-                    host.encounters.append(LimitEncounter(.overload, "the machine was overloaded; run it again"))
+                    host.encounters.append(LimitationEncounter(.overload, "the machine was overloaded; run it again"))
                 }
                 command.onExit(status, "")
             }
@@ -142,7 +142,7 @@ final class UserCommandRun {
     ) -> any ProgramHandle {
         let host = process.host
         if Environment["FAKE_CONSUL_IGNORE_OVERLOAD"] == nil {
-            overload = OverloadMonitor(of: launcher, on: process.loop) { host.exposure.requests > 0 }
+            overload = OverloadWatchdog(of: launcher, on: process.loop) { host.exposure.requests > 0 }
         }
 
         // There is only one copy of a command, so it can keep the user's own address. Compilers also read HOST.

@@ -36,7 +36,7 @@ struct AlertSelector {
     }
 
     /// Throws unless it can match an alert under test.
-    func check(against test: LoadedRules) throws(FakeConsulError) {
+    func check(against test: LoadedAlertRules) throws(FakeConsulError) {
         guard !test.alerts.contains(where: { canMatch($0.rule) }) else { return }
 
         if !name.isEmpty {

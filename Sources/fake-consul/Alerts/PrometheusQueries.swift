@@ -37,12 +37,12 @@ struct PrometheusQueries: PrometheusInspector {
             summary.longestRange = ofConsul.map { (time: $0.inputs.history, rule: $0.rule.name) }.max {
                 $0.time < $1.time
             }
-            summary.longestFor = min(ofConsul.map(\.rule.forDuration).max() ?? .zero, LoadedRules.maxPeriod)
+            summary.longestFor = min(ofConsul.map(\.rule.forDuration).max() ?? .zero, LoadedAlertRules.maxPeriod)
             let intervals = results[0].list("groups").filter { group in
                 group.list("rules").contains { rule in ofConsul.contains { $0.rule.name == rule.text("name") } }
             }
             .compactMap { $0["interval"].flatMap { UInt32($0.compact) } }
-            summary.longestInterval = min(.seconds(intervals.max() ?? 0), LoadedRules.maxPeriod)
+            summary.longestInterval = min(.seconds(intervals.max() ?? 0), LoadedAlertRules.maxPeriod)
 
             let shown = alerts.filter { keepsCharts && $0.inputs.concernsConsul }.prefix(AlertChart.maxCount)
             charts(of: shown.map(\.rule), at: server) { charts in

@@ -107,7 +107,7 @@ struct Promtool {
     /// Evaluates the rules over the whole series, and returns the results of the queries.
     static func evaluate(
         _ queries: [Query],
-        _ rules: LoadedRules,
+        _ rules: LoadedAlertRules,
         on log: ScrapeLog,
         every interval: Duration
     ) throws(FakeConsulError) -> [Sample] {

@@ -5,7 +5,7 @@ import Scenarios
 
 /// Explains why a run can't test an alert, or why the alert could not have fired.
 struct RuleDiagnosis {
-    let rules: LoadedRules
+    let rules: LoadedAlertRules
     let log: ScrapeLog
     /// The alerts of each evaluation so far.
     let evaluations: [[RuleEvaluator.ActiveAlert]]
@@ -15,7 +15,7 @@ struct RuleDiagnosis {
     let hasSetup: Bool
 
     /// Returns the reason why the simulation can't decide an alert.
-    func gap(in alert: LoadedRules.Alert) -> String? {
+    func gap(in alert: LoadedAlertRules.Alert) -> String? {
         if let reason = alert.inputs.configurationGaps.first ?? alert.wrongAssumption ?? exceededLimit(of: alert) {
             return reason
         }
@@ -28,7 +28,7 @@ struct RuleDiagnosis {
     }
 
     /// Up to its group's `limit`, an alert behaves as it does without one.
-    private func exceededLimit(of alert: LoadedRules.Alert) -> String? {
+    private func exceededLimit(of alert: LoadedAlertRules.Alert) -> String? {
         guard let limit = alert.rule.limit,
             let count = evaluations.map({ $0.count { $0.rule == alert.number } }).max(), count > limit
         else { return nil }
@@ -37,12 +37,12 @@ struct RuleDiagnosis {
             "it had \(count) series, and Prometheus drops them all above its group's limit of \(limit); raise the limit"
     }
 
-    func mismatch(of alert: LoadedRules.Alert) -> RuleInputs.Mismatch? {
+    func mismatch(of alert: LoadedAlertRules.Alert) -> RuleInputs.Mismatch? {
         alert.inputs.mismatch(in: log.labelSets, rules.options.scraping, rules.catalog)
     }
 
     /// Returns the reason why an alert may only have fired because the simulated values differ from a real site's.
-    private func unrealisticInput(of alert: LoadedRules.Alert) -> String? {
+    private func unrealisticInput(of alert: LoadedAlertRules.Alert) -> String? {
         let isOwn = { (active: RuleEvaluator.ActiveAlert) in active.rule == alert.number && active.isFiring }
         guard alert.warning == nil, evaluations.joined().contains(where: isOwn) else { return nil }
 
@@ -66,7 +66,7 @@ struct RuleDiagnosis {
     }
 
     /// Returns the reason why no series of an alert could have matched a selector.
-    func obstacle(to alert: LoadedRules.Alert, _ selector: AlertSelector) -> String? {
+    func obstacle(to alert: LoadedAlertRules.Alert, _ selector: AlertSelector) -> String? {
         let name = alert.rule.name
         if let warning = alert.warning, warning.kind == .neverFires {
             return "\(name) \(warning.text)"

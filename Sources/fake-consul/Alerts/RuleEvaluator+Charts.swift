@@ -27,7 +27,7 @@ extension RuleEvaluator {
     }
 
     /// Without these, a chart has less detail but is still correct.
-    private func values(of alerts: [LoadedRules.Alert], in group: Group) -> [Promtool.Sample] {
+    private func values(of alerts: [LoadedAlertRules.Alert], in group: Group) -> [Promtool.Sample] {
         let step = group.evaluations.count / AlertChart.maxPoints + 1
         let times = stride(from: 0, to: group.evaluations.count, by: step).map { group.interval * (group.skipped + $0) }
         let expressions = alerts.compactMap { $0.rule.comparison?.query }.unique

@@ -30,7 +30,7 @@ final class RuleEvaluator: AlertEvaluator {
         var evaluations: [[ActiveAlert]] = []
     }
 
-    let rules: LoadedRules
+    let rules: LoadedAlertRules
     let log: ScrapeLog
     let testbed: Testbed
     private(set) var groups: [Group]
@@ -61,7 +61,7 @@ final class RuleEvaluator: AlertEvaluator {
     var counterSlopes: [String: Double] { log.counterSlopes }
     var oldestOpenScrape: Instant? { log.pendingScrapes.min().map { log.origin + $0 } }
 
-    init(_ rules: LoadedRules, _ log: ScrapeLog, for scenario: Scenario, on testbed: Testbed) {
+    init(_ rules: LoadedAlertRules, _ log: ScrapeLog, for scenario: Scenario, on testbed: Testbed) {
         self.rules = rules
         self.log = log
         self.testbed = testbed
@@ -298,7 +298,7 @@ final class RuleEvaluator: AlertEvaluator {
         return reasons.contains(nil) ? nil : reasons.first ?? nil
     }
 
-    private func selectedRules(_ text: String) -> [LoadedRules.Alert] {
+    private func selectedRules(_ text: String) -> [LoadedAlertRules.Alert] {
         rules.alerts.filter { selector(text)?.canMatch($0.rule) == true }
     }
 

@@ -145,8 +145,8 @@ struct RuleInputs: Sendable {
         for rule in sources where rule.limit != nil {
             gaps.append("the limit of \(rule.name) is not simulated; test a file without it")
         }
-        if reactionTime + (rules[0].interval ?? .zero) > LoadedRules.maxPeriod {
-            let limit = brief(LoadedRules.maxPeriod)
+        if reactionTime + (rules[0].interval ?? .zero) > LoadedAlertRules.maxPeriod {
+            let limit = brief(LoadedAlertRules.maxPeriod)
             let offset = queryOffset > .zero ? ", its query_offset" : ""
             gaps.append("its range\(offset) and its `for` add up to more than \(limit)")
         }

@@ -7,7 +7,7 @@ import Scenarios
 final class RuleLoader: Sendable {
     private let call: CommandCall
     private let cluster: ClusterOptions
-    private let loaded = Locked<[String: LoadedRules]>([:])
+    private let loaded = Locked<[String: LoadedAlertRules]>([:])
 
     init(_ call: CommandCall, _ cluster: ClusterOptions) {
         self.call = call
@@ -27,7 +27,7 @@ final class RuleLoader: Sendable {
             "\(scenario.path(of: "")) \(settings) \(scenario.configuration) \(scenario.consulVersion?.description ?? "")"
         let rules = loaded { [scenario] loaded in
             Result {
-                let rules = try loaded[key] ?? Subcommand.loadRules(of: scenario, call, cluster)
+                let rules = try loaded[key] ?? Subcommand.loadAlertRules(of: scenario, call, cluster)
                 loaded[key] = rules
                 return rules
             }

@@ -16,7 +16,7 @@ struct SimulatedAlertmanager {
     private static let groupInterval = Duration.seconds(300)
     private static let repeatInterval = Duration.seconds(4 * 3600)
 
-    init(_ options: LoadedRules.Options, seed: UInt64) {
+    init(_ options: LoadedAlertRules.Options, seed: UInt64) {
         matchers = options.pageMatchers
         groupWait = options.groupWait
         isFirstToSend = seed % 2 == 0

@@ -68,13 +68,13 @@ extension Subcommand {
     /// Returns the rules that a scenario names, with the settings of its block `prometheus` and of the flags.
     ///
     /// - Parameter isDescribed: false if there is no such block, so that the defaults are only assumptions.
-    static func loadRules(
+    static func loadAlertRules(
         of scenario: Scenario,
         _ call: CommandCall,
         _ cluster: ClusterOptions,
         skipping skipped: [String] = [],
         isDescribed: Bool = true
-    ) throws -> LoadedRules {
+    ) throws -> LoadedAlertRules {
         let name = scenario.source.name
         guard let settings = scenario.prometheus, scenario.hasRuleFiles else {
             throw CommandError(#"\#(name) has conditions on alerts, but no rules. Add prometheus { rules = ["FILE"] }"#)
@@ -86,7 +86,7 @@ extension Subcommand {
             throw CommandError("\(name): \(path) does not exist; \(advice)")
         }
 
-        var options = LoadedRules.Options(try scraping(of: call, cluster, in: scenario))
+        var options = LoadedAlertRules.Options(try scraping(of: call, cluster, in: scenario))
         options.alternatives = isDescribed ? [] : alternatives(to: options.scraping, call)
         options.servers = cluster.servers
         options.skipped = skipped
@@ -97,7 +97,7 @@ extension Subcommand {
         let matchers = call.values["page-if"] == nil ? settings.pageMatchers : call.list("page-if")
         options.otherPageMatchers = try matchers.flatMap(PromQL.Matcher.ofRoute)
         options.keepsCharts = call.needsCharts
-        return try LoadedRules(RuleFile(merging: paths.map(readRules)), options)
+        return try LoadedAlertRules(RuleFile(merging: paths.map(readRules)), options)
     }
 
     /// Returns the setups that the flags don't rule out.

@@ -10,7 +10,7 @@ struct AlertTestCommand {
     /// The monitor's cluster, with what the outages need.
     private var monitor: Scenario
     /// Nil if the monitor has no rule files.
-    private var rules: LoadedRules?
+    private var rules: LoadedAlertRules?
 
     /// The flags that describe the simulated Prometheus and Alertmanager.
     private static let ruleFlags = [
@@ -59,7 +59,7 @@ struct AlertTestCommand {
             + skipped.map { "-skip=" + $0 }
 
         if monitor.hasRuleFiles {
-            let rules = try Subcommand.loadRules(
+            let rules = try Subcommand.loadAlertRules(
                 of: monitor,
                 call,
                 cluster,
@@ -85,7 +85,7 @@ struct AlertTestCommand {
     }
 
     /// Returns the error for rule files that leave nothing to test.
-    private static func lackOfAlerts(in rules: LoadedRules) -> CommandError {
+    private static func lackOfAlerts(in rules: LoadedAlertRules) -> CommandError {
         let (file, scraping) = (rules.file, rules.options.scraping)
         let inputs = file.alerts.filter { rules.others.contains($0.name) }.map {
             RuleInputs(of: $0, in: file, scraping)
@@ -128,7 +128,8 @@ struct AlertTestCommand {
     private func run() throws {
         var options = OutageTest.Options()
         options.outages = try selectOutages()
-        options.deadline = try call.duration("deadline", in: .seconds(1)...LoadedRules.maxPeriod) ?? options.deadline
+        options.deadline =
+            try call.duration("deadline", in: .seconds(1)...LoadedAlertRules.maxPeriod) ?? options.deadline
         options.warmUp = try call.duration("warm-up", in: .zero...Duration.seconds(86_400))
         options.seeds = try call.seeds() ?? (cluster.seed ?? monitor.seed).map { $0...$0 }
         options.longestWait = rules.map { $0.longestWait + .seconds(60) } ?? .zero
@@ -210,7 +211,7 @@ struct AlertTestCommand {
         ]
     }
 
-    private func paragraphs(about rules: LoadedRules, in test: OutageTest) -> [[String]] {
+    private func paragraphs(about rules: LoadedAlertRules, in test: OutageTest) -> [[String]] {
         var advice: [String] = []
         let untested = (test.alertNames ?? []).filter {
             test.note(about: $0)?.hasPrefix(RuleEvaluator.untestable) == true

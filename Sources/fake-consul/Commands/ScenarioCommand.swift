@@ -56,7 +56,7 @@ struct ScenarioCommand: Sendable {
             seed: cluster.seed,
             shrinks: call.isOn("shrink", byDefault: call.values["seeds"] != nil),
             runtime: runtime,
-            runner: ScenarioRunner(engine, isCancelled: runtime.isCancelled, loadRules: rules.addRules),
+            runner: ScenarioRunner(engine, isCancelled: runtime.isCancelled, loadAlertRules: rules.addRules),
             isVirtual: isVirtual
         )
         let dated = try scenarios.map { try ProgramRuntime.settingStartTime(of: $0, for: call, isVirtual: isVirtual) }

@@ -161,8 +161,8 @@ extension ReplicationTransport {
             self?.handle(.closed(id))
         }
 
-        if !isMonitoring {
-            startMonitoring()
+        if !isTicking {
+            startTicking()
         }
 
         handle(.opened(id, expectedPeer: expected))

@@ -46,7 +46,7 @@ final class ReplicationTransport: HostReplication {
     /// True while effects are being performed. Reentrant calls to `handle` then only queue their effects.
     private var isPerformingEffects = false
     private var timer: (id: EventID, deadline: Instant)?
-    var isMonitoring = false
+    var isTicking = false
     private var hasLoggedExperimentalWarning = false
 
     private static let noLeader = Response.text("No cluster leader", .internalServerError)
@@ -139,9 +139,9 @@ final class ReplicationTransport: HostReplication {
     }
 
     /// Starts checking the state of all processes periodically.
-    func startMonitoring() {
-        isMonitoring = true
-        host.loop.schedule(after: ProcessReplication.tickInterval, owner: self) { $0.startMonitoring() }
+    func startTicking() {
+        isTicking = true
+        host.loop.schedule(after: ProcessReplication.tickInterval, owner: self) { $0.startTicking() }
         checkProcesses()
     }
 

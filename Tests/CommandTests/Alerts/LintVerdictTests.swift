@@ -65,7 +65,7 @@ struct AlertSubject: Sendable {
                 """
         )
         scenario.configuration = configuration ?? scenario.configuration
-        return try LoadedRules(file, LoadedRules.Options(scraping)).added(to: scenario).run()
+        return try LoadedAlertRules(file, LoadedAlertRules.Options(scraping)).added(to: scenario).run()
     }
 }
 

@@ -127,7 +127,7 @@ struct RuleEvaluationTests {
             ("Watchdog", "vector(1)", "0s")
         )
 
-        let rules = try LoadedRules(file, LoadedRules.Options())
+        let rules = try LoadedAlertRules(file, LoadedAlertRules.Options())
         expectEqual(rules.alerts.map(\.rule.name), ["Down"])
         expectEqual(rules.others, ["DiskFull", "Watchdog"])
     }

@@ -175,7 +175,7 @@ struct ReplicatedEventTests {
         process.joinStartedAt = TestWorld.startTime - .seconds(4)
         let world = try apply([.input(.processJoined(process: process, [AgentRecord(agent)]))])[0]
         let decision = world.cluster.agents[0].server?.autopilot.nextTick(
-            of: AutopilotMonitor.reconcileInterval,
+            of: AutopilotTracker.reconcileInterval,
             after: TestWorld.startTime
         )
         expectEqual(decision, TestWorld.startTime + .seconds(6))

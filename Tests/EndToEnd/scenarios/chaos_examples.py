@@ -50,7 +50,7 @@ assert {row[0] for row in rows} == {file.name for file in EXAMPLES.glob("*.hcl")
 
 problems = []
 on_one_disk = run(EXAMPLES, "-seed", "1", preexec_fn=forbid_namespaces)
-assert all("(limit: shared processes)" in json.dumps(report) for report in on_one_disk)
+assert all("(limitation: shared processes)" in json.dumps(report) for report in on_one_disk)
 for report in run(EXAMPLES, "-seeds", str(SEEDS)) + on_one_disk:
     print(report["verdict"], report["scenario"], flush=True)
     if report["verdict"] != "passed":

@@ -19,7 +19,7 @@ import tracing
 
 PASSED = 0
 EXAMPLES = pathlib.Path(__file__).resolve().parents[3] / "Examples/chaos"
-WARNING = "(limit: shared processes)"
+WARNING = "(limitation: shared processes)"
 NOBODY, MOUNT = 65534, 165
 
 

@@ -157,7 +157,7 @@ def check_renamed_folder(folder):
         process, before = start(folder, f'program "app" {{ command = "{command}" }}', user)
         output = process.communicate()[0]
         assert process.returncode == status, output
-        assert ("(limit: renamed folders)" in output) == (status == INCONCLUSIVE), output
+        assert ("(limitation: renamed folders)" in output) == (status == INCONCLUSIVE), output
         check_cleanup(folder, before)
 
 

@@ -108,7 +108,7 @@ extension ScenarioProgramTests {
             """
         let outcome = try await run(text, "-real-time")
         expectEqual(outcome.verdict, .inconclusive, "\(outcome)")
-        expect(outcome.output, contains: "(limit: slow starts in real time)")
+        expect(outcome.output, contains: "(limitation: slow starts in real time)")
     }
 
     // MARK: Files and users
@@ -151,7 +151,7 @@ extension ScenarioProgramTests {
         write("", to: "a.conf")
         chmod(folder.path, 0o755)
         let text = Self.printing("I am nobody nobody", with: command, #"user = "nobody"  template = "a.conf""#)
-        try await expectRun(text, verdict: .passed, prints: isRoot ? "PASS" : "(limit: other users)")
+        try await expectRun(text, verdict: .passed, prints: isRoot ? "PASS" : "(limitation: other users)")
     }
 
     @Test(.enabled(if: hasPython && TestSystem.hasProgram("openssl"), "needs Python and openssl"))

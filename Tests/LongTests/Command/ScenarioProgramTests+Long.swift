@@ -121,7 +121,7 @@ extension ScenarioProgramTests {
             """
         let outcome = try await run(text, "-real-time")
         expectEqual(outcome.verdict, .inconclusive, "\(outcome)")
-        expect(outcome.output, contains: "(limit: requests in real time)")
+        expect(outcome.output, contains: "(limitation: requests in real time)")
     }
 
     @Test(arguments: [

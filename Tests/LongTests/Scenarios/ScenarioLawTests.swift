@@ -56,7 +56,7 @@ private struct Laws {
         self.scenario = scenario
         settings = RunSettings(seed: seed)
         engine = .init(isVirtual: true, jobs: 1) { runtime.virtualTimeDriver(for: $0, certificates: nil) }
-        runner = ScenarioRunner(engine, loadRules: rules.addRules)
+        runner = ScenarioRunner(engine, loadAlertRules: rules.addRules)
     }
 
     func check() throws {

@@ -149,7 +149,7 @@ struct ScenarioVerdictTests {
         }
 
         command.simulation.advance(by: .seconds(30))
-        command.encounters = wasOverloaded ? [LimitEncounter(.overload, "the machine was overloaded")] : []
+        command.encounters = wasOverloaded ? [LimitationEncounter(.overload, "the machine was overloaded")] : []
         return try command.finish(with: status)
     }
 

@@ -42,12 +42,12 @@ final class AutopilotRoutine: LeaderRoutine {
     func schedule() {
         // A single server needs no scheduled checks. Its health is checked on demand.
         if nextHealthCheck == nil, leader.group.servers.count > 1 {
-            let due = leader.health.nextTick(of: AutopilotMonitor.updateInterval, after: leader.now)
+            let due = leader.health.nextTick(of: AutopilotTracker.updateInterval, after: leader.now)
             nextHealthCheck = leader.runAfter(due - leader.now, owner: self) { $0.check() }
         }
 
         if nextReconciliation == nil, mayNeedReconciliation {
-            let due = leader.health.nextTick(of: AutopilotMonitor.reconcileInterval, after: leader.now)
+            let due = leader.health.nextTick(of: AutopilotTracker.reconcileInterval, after: leader.now)
             nextReconciliation = leader.runAfter(due - leader.now, owner: self) { $0.reconcile() }
         }
     }
@@ -87,7 +87,7 @@ final class AutopilotRoutine: LeaderRoutine {
     }
 
     func removeDeadServers() {
-        let removals = AutopilotMonitor.removals(
+        let removals = AutopilotTracker.removals(
             from: leader.group,
             known: leader.knownServers,
             configuration

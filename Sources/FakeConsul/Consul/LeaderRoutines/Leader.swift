@@ -79,12 +79,12 @@ protocol Leader: AnyObject {
     // MARK: Servers
 
     var members: [(identity: AgentIdentity, status: Member.Status)] { get }
-    var knownServers: [AutopilotMonitor.KnownServer] { get }
+    var knownServers: [AutopilotTracker.KnownServer] { get }
     var group: RaftConfiguration { get }
     var canChangeGroup: Bool { get }
     /// Changes the Raft group once no other change is in progress, if the change is still needed by then.
     func changeGroup(_ change: MembershipChange, if isNeeded: @escaping (RaftConfiguration) -> Bool)
-    var health: AutopilotMonitor { get }
+    var health: AutopilotTracker { get }
     func checkHealth()
     /// Marks a failed server as left.
     func forceLeave(_ id: ServerID)

@@ -16,7 +16,7 @@ protocol ClockControllerDelegate: AnyObject {
 /// Owns a host's virtual clock, the clients that sleep on it, and the pending requests to advance it.
 ///
 /// An advance takes one step at a time: it wakes a client, or runs events until one has an effect. Before the next
-/// step, it waits until the `ClientMonitor` finds the clients idle, and until probes and handlers have ended.
+/// step, it waits until the `IdleClientDetector` finds the clients idle, and until probes and handlers have ended.
 package final class ClockController {
     /// Called once: with true at the deadline, or with false if the simulation stops first.
     typealias Wake = (Bool) -> Void
@@ -60,7 +60,7 @@ package final class ClockController {
     }
     /// A copy of the clock for other threads.
     let shared: Locked<VirtualClock>
-    let clients: ClientMonitor
+    let clients: IdleClientDetector
     private(set) lazy var calls = OutgoingCalls(of: self, on: loop)
     /// The earliest deadline of a sleeping client or a timer. It is read several times for each event.
     private(set) var nextWakeUp: Instant?
@@ -87,7 +87,7 @@ package final class ClockController {
         virtual = clock
         self.shared = shared ?? Locked(clock)
         self.shared { $0 = clock }
-        clients = ClientMonitor(presence: presence, on: loop)
+        clients = IdleClientDetector(presence: presence, on: loop)
         clients.onChange = { [weak self] error in
             if let error {
                 self?.failAdvance(error)
@@ -236,7 +236,7 @@ package final class ClockController {
     // MARK: Completing requests while the clock is paused
 
     /// Enough for a few requests to a healthy cluster.
-    private static let maxOvershoot = ClientMonitor.maxQuickResponse
+    private static let maxOvershoot = IdleClientDetector.maxQuickResponse
     /// The time for which a request can move the clock.
     static let maxResponseTime = Duration.seconds(600)
 

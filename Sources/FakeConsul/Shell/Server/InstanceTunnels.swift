@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// The connections that service instances forward to real programs, and the monitor for calls that reach no instance.
+/// The connections that service instances forward to real programs, and the watch for calls that reach no instance.
 final class InstanceTunnels {
     private struct Entry {
         let tunnel: Tunnel
@@ -124,7 +124,7 @@ final class InstanceTunnels {
         }
 
         isCheckScheduled = true
-        loop.later(owner: self) { $0.updateFailedCallMonitor() }
+        loop.later(owner: self) { $0.updateFailedCallWatch() }
     }
 
     private func isUnavailable(_ instance: Instance) -> Bool {
@@ -160,7 +160,7 @@ final class InstanceTunnels {
     }
 
     /// Watches for failed calls as long as any instance is dead, is unreachable or has changed its address.
-    private func updateFailedCallMonitor() {
+    private func updateFailedCallWatch() {
         isCheckScheduled = false
         let instances = world.cluster.instances
         if instances.haveMoved || instances.all.contains(where: isUnavailable) {

@@ -356,7 +356,7 @@ package final class SimulationRun: EventLoop.Scheduler, @unchecked Sendable {
     }
 
     private func runSlice() {
-        scheduler.monitor.recordProgress(in: nil)
+        scheduler.stallDetector.recordProgress(in: nil)
         systemClocks.setTime(host.now)
         scheduler.whileActive { runInstants() }
         systemClocks.setTime(nil)

@@ -41,7 +41,7 @@ final class TaskScheduler: TaskExecutor, @unchecked Sendable {
     /// Nil if unstructured tasks can't be captured.
     private let runtime: ConcurrencyRuntime?
     private var table: TaskTable?
-    let monitor: RunMonitor
+    let stallDetector: StallDetector
 
     private var orderedJobs: [Job] = []
     private var runnable: [Job] = []
@@ -70,7 +70,7 @@ final class TaskScheduler: TaskExecutor, @unchecked Sendable {
         self.loop = loop
         self.runtime = runtime
         table = runtime.map(TaskTable.init)
-        monitor = RunMonitor(schedule)
+        stallDetector = StallDetector(schedule)
     }
 
     var capturesUnstructuredTasks: Bool { runtime != nil }
@@ -78,7 +78,7 @@ final class TaskScheduler: TaskExecutor, @unchecked Sendable {
     /// Takes over the calling thread's jobs until `close`.
     func open() {
         runtime?.redirectJobs(to: ConcurrencyRuntime.Receiver(capture))
-        monitor.start()
+        stallDetector.start()
     }
 
     /// Calls a closure that may run the user's code. The tasks that it creates or resumes are part of the run.
@@ -289,14 +289,14 @@ final class TaskScheduler: TaskExecutor, @unchecked Sendable {
     private func run(_ entry: UserJob, on actor: BusyActor?) {
         runningOrigin = entry.origin
         table?.beginJob()
-        monitor.recordProgress(in: entry.origin)
+        stallDetector.recordProgress(in: entry.origin)
         if let actor {
             entry.job.runSynchronously(isolatedTo: actor.queue.executor, taskExecutor: asUnownedTaskExecutor())
         } else {
             runningTaskID = entry.task?.id
             entry.job.runSynchronously(on: asUnownedTaskExecutor())
         }
-        monitor.recordProgress(in: nil)
+        stallDetector.recordProgress(in: nil)
 
         // A short sleep would be over before the next scan.
         if let handle = entry.task?.handle, runtime?.isInRealSleep(handle) == true {
@@ -333,7 +333,7 @@ final class TaskScheduler: TaskExecutor, @unchecked Sendable {
         }
 
         runtime?.redirectJobs(to: nil)
-        monitor.stop()
+        stallDetector.stop()
         isClosed = true
         orderedJobs = []
         runnable = []

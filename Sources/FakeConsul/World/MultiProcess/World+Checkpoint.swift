@@ -329,7 +329,7 @@ extension Cluster {
 
     private func resume(_ server: Server, of agent: Agent, _ saved: AgentCheckpoint) {
         server.store.kv.lockDelays.periods = saved.lockDelays
-        server.autopilot = AutopilotMonitor(startedAt: saved.autopilotStart)
+        server.autopilot = AutopilotTracker(startedAt: saved.autopilotStart)
         checkHealth(by: agent)
         server.autopilot.resume(stableSince: saved.stableSince)
         server.leaderGauge = LeaderGauge(startedAt: agent.startedAt)

@@ -4,7 +4,7 @@ import FakeConsul
 
 /// The alerts that a selector matches, with a sample for each evaluation that changes them.
 final class AlertSource: PagingSource {
-    let inputs: Limit.Inputs = [.programs, .healthChecks]
+    let inputs: Limitation.Inputs = [.programs, .healthChecks]
 
     private unowned let run: RunningScenario
     private let selector: String

@@ -4,7 +4,7 @@ import FakeConsul
 
 /// The elections in a datacenter.
 final class ElectionSource: SeriesSource {
-    let inputs: Limit.Inputs = []
+    let inputs: Limitation.Inputs = []
 
     private unowned let run: RunningScenario
     private let datacenter: String
@@ -22,7 +22,7 @@ final class ElectionSource: SeriesSource {
 
 /// The lines of the programs' output that match a probe.
 final class OutputSource: SeriesSource {
-    let inputs: Limit.Inputs = [.programs, .healthChecks]
+    let inputs: Limitation.Inputs = [.programs, .healthChecks]
 
     private unowned let run: RunningScenario
     private let index: Int

@@ -48,7 +48,7 @@ struct MonitorPause: Sendable {
     /// have their largest sum. For a monitor with a single loop, its longest pause begins then.
     let worstMoment: Duration
 
-    /// Limits the work for a monitor with very many requests.
+    /// Limitations the work for a monitor with very many requests.
     private static let maxPauses = 500
 
     /// - Parameter requests: in the order of their starts.

@@ -10,7 +10,7 @@ protocol PagingSource: SeriesSource {
 
 /// The calls of a receiver.
 final class CallSource: PagingSource {
-    let inputs: Limit.Inputs = [.programs, .healthChecks, .watches]
+    let inputs: Limitation.Inputs = [.programs, .healthChecks, .watches]
 
     private unowned let run: RunningScenario
     private let condition: Condition
@@ -54,7 +54,7 @@ final class CallSource: PagingSource {
 
 /// Everything that would reach a person: the alerts that Alertmanager would send, and the calls that report a problem.
 final class PageSource: PagingSource {
-    let inputs: Limit.Inputs = [.programs, .healthChecks, .watches]
+    let inputs: Limitation.Inputs = [.programs, .healthChecks, .watches]
 
     private unowned let run: RunningScenario
     private let receivers: [ReceiverLog]
@@ -85,8 +85,8 @@ final class PageSource: PagingSource {
         let nearMiss = evaluator.nearMiss(since: run.startedAt + window.start).map {
             [Gap(.failureOfLowerLimit, $0, effect: .explanation)]
         }
-        let ofRules = AlertSource(selecting: evaluator.pagingSelector, in: run).gaps(for: expectation, in: window)
-        return (nearMiss ?? []) + ofRules + ofCalls + warningsOfUnsentAlerts(of: evaluator, in: window)
+        let ofAlertRules = AlertSource(selecting: evaluator.pagingSelector, in: run).gaps(for: expectation, in: window)
+        return (nearMiss ?? []) + ofAlertRules + ofCalls + warningsOfUnsentAlerts(of: evaluator, in: window)
     }
 
     private func gapsOfAmbiguousCalls(for expectation: Expectation, in window: Window) -> [Gap] {
@@ -148,7 +148,7 @@ extension RunningScenario {
         let isUnused = reasons.count == receivers.count
         let encounters = programs?.encounters ?? []
         // The call that has not got through may have been the page.
-        var gaps = encounters.filter { $0.limit == .outsideServer }.prefix(1).map {
+        var gaps = encounters.filter { $0.limitation == .outsideServer }.prefix(1).map {
             let advice =
                 ". If that is your pager, give a receiver that host. If Prometheus scrapes it, pass -prometheus"
             return Gap(.tooLow, $0, advice: advice, effect: isUnused || areAll ? .inconclusive : .warning)
@@ -190,7 +190,7 @@ extension RunningScenario {
         {
             let text = "the scenario ended \(tenths(window.end - last)) after its last step, so a page may "
             gaps.append(
-                Gap(.passOfUpperLimit, LimitEncounter(.latePages, text + "be on its way").text, effect: .warning)
+                Gap(.passOfUpperLimit, LimitationEncounter(.latePages, text + "be on its way").text, effect: .warning)
             )
         }
         return gaps
@@ -203,6 +203,6 @@ extension RunningScenario {
         else { return [] }
 
         let text = "no step causes it, and a control run can't leave out a given block; make the cause a step"
-        return [Gap(.all, LimitEncounter(.controlRuns, text))]
+        return [Gap(.all, LimitationEncounter(.controlRuns, text))]
     }
 }

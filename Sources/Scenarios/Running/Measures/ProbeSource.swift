@@ -4,7 +4,7 @@ import FakeConsul
 
 /// A state that a probe polls, with one sample for each of its rounds.
 final class ProbeSource: SeriesSource {
-    let inputs: Limit.Inputs = [.programs, .healthChecks]
+    let inputs: Limitation.Inputs = [.programs, .healthChecks]
 
     private unowned let run: RunningScenario
     private let index: Int

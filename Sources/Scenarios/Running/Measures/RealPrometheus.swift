@@ -34,8 +34,8 @@ extension RunningScenario {
 
 extension AlertSummary {
     /// The alerts of a real Prometheus that read a metric which is not simulated.
-    var unsimulatedAlerts: [(name: String, encounter: LimitEncounter)] {
-        notes.sorted(by: <).map { ($0.key, LimitEncounter(.metrics, "\($0.key): \($0.value)")) }
+    var unsimulatedAlerts: [(name: String, encounter: LimitationEncounter)] {
+        notes.sorted(by: <).map { ($0.key, LimitationEncounter(.metrics, "\($0.key): \($0.value)")) }
     }
 
     /// Returns the gaps that these alerts cause in a count of pages or calls.
@@ -65,7 +65,7 @@ extension RunningScenario {
         else { return summary }
 
         let time = brief(range)
-        let cure = scenario.isMonitor ? "pass -warm-up \(time)" : #"give that step at = "\#(time)""#
+        let cure = scenario.isOutageTest ? "pass -warm-up \(time)" : #"give that step at = "\#(time)""#
         var summary = summary
         summary.assumptions.append(
             "\(rule) reads the last \(time), but the first step came sooner, so the rule may react faster than in "

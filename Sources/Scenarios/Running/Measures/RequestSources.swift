@@ -36,7 +36,7 @@ final class LoadRequestSource: SeriesSource {
 
     private var loads: [Load] { load.map { [run.scenario.loads[$0]] } ?? run.scenario.loads }
 
-    var inputs: Limit.Inputs {
+    var inputs: Limitation.Inputs {
         loads.contains { ["callers", "resolvers"].contains($0.clients.kindName) } ? .healthChecks : []
     }
 
@@ -69,7 +69,7 @@ final class LoadRequestSource: SeriesSource {
 
 /// The samples of a probe, as requests.
 final class ProbeRequestSource: SeriesSource {
-    let inputs: Limit.Inputs = [.programs, .healthChecks, .responses]
+    let inputs: Limitation.Inputs = [.programs, .healthChecks, .responses]
 
     private unowned let run: RunningScenario
     private let statistic: Series.Statistic
@@ -107,7 +107,7 @@ final class ProbeRequestSource: SeriesSource {
 
 /// The requests of a program, or of one replica, to Consul.
 final class ProgramRequestSource: SeriesSource {
-    let inputs: Limit.Inputs = [.programs, .healthChecks, .requests]
+    let inputs: Limitation.Inputs = [.programs, .healthChecks, .requests]
 
     private unowned let run: RunningScenario
     private let statistic: Series.Statistic
@@ -141,7 +141,7 @@ final class ProgramRequestSource: SeriesSource {
 
 /// The requests to a path, from the journal.
 final class PathSource: SeriesSource {
-    let inputs: Limit.Inputs = [.programs, .requests]
+    let inputs: Limitation.Inputs = [.programs, .requests]
 
     private unowned let run: RunningScenario
     private let match: RequestMatch

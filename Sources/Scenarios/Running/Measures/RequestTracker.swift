@@ -41,7 +41,10 @@ final class RequestTracker {
     /// Returns the reason why `events` may lack requests of these replicas since a time; nil if it has all.
     func gap(for replicas: Range<Int>, since start: Instant?) -> Gap? {
         guard recorded.count < Self.maxEvents else {
-            return Gap(.pass, LimitEncounter(.capacity, "the programs sent more than \(Self.maxEvents / 2) requests"))
+            return Gap(
+                .pass,
+                LimitationEncounter(.capacity, "the programs sent more than \(Self.maxEvents / 2) requests")
+            )
         }
 
         let own = run.programs?.replicas[replicas] ?? []
@@ -57,7 +60,7 @@ final class RequestTracker {
         } else {
             return nil
         }
-        return Gap(.pass, LimitEncounter(.uncountedRequests, problem))
+        return Gap(.pass, LimitationEncounter(.uncountedRequests, problem))
     }
 
     /// Returns the times of the scenario's requests that have no response, and are no blocking queries.

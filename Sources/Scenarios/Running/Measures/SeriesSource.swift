@@ -5,7 +5,7 @@ import FakeConsul
 /// Records one measure of a run. It knows the measure's evidence and its gaps, but decides nothing.
 protocol SeriesSource: AnyObject {
     /// The parts of the run that its values depend on.
-    var inputs: Limit.Inputs { get }
+    var inputs: Limitation.Inputs { get }
     /// The value that triggers see now. A total covers the whole run so far.
     var latest: Sample { get }
     /// The samples up to the scenario's end, without the gaps. Read it after that end.
@@ -112,7 +112,7 @@ extension RunningScenario {
     func hasRoom(forSamples count: Int) -> Bool {
         guard count > Self.maxSamples else { return true }
 
-        abort(because: LimitEncounter(.capacity, "a condition has more than \(Self.maxSamples) samples").text)
+        abort(because: LimitationEncounter(.capacity, "a condition has more than \(Self.maxSamples) samples").text)
         return false
     }
 

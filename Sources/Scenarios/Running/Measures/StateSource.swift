@@ -12,7 +12,7 @@ final class StateSource: SeriesSource {
         let exists: (Sample) -> Bool
     }
 
-    let inputs: Limit.Inputs
+    let inputs: Limitation.Inputs
 
     private unowned let run: RunningScenario
     private let load: Int?
@@ -29,7 +29,7 @@ final class StateSource: SeriesSource {
     private init(
         _ condition: Condition,
         in run: RunningScenario,
-        inputs: Limit.Inputs,
+        inputs: Limitation.Inputs,
         read: @escaping (RunningScenario) -> Sample
     ) {
         self.run = run
@@ -143,7 +143,7 @@ extension StateSource {
     private static func clients(
         _ condition: Condition,
         in run: RunningScenario,
-        inputs: Limit.Inputs,
+        inputs: Limitation.Inputs,
         _ count: @escaping (ClientPool) -> (Int) -> Int
     ) -> StateSource {
         let load = condition.load ?? 0

@@ -41,7 +41,7 @@ struct DelayMeter {
     /// The counters of each thread at the last measurement.
     private var threads: [String: (wait: Int64, timeSlices: Int64)] = [:]
 
-    /// Limits the cost of a measurement.
+    /// Limitations the cost of a measurement.
     private static let maxThreads = 200
 
     init(virtualTime: Instant) {
@@ -91,7 +91,7 @@ struct DelayMeter {
 }
 
 /// Watches for an overload while a command runs in real time, whatever the virtual clock does.
-package final class OverloadMonitor {
+package final class OverloadWatchdog {
     private let loop: EventLoop
     private let launcher: ProgramLauncher
     private let isRelevant: () -> Bool

@@ -9,7 +9,7 @@ package typealias ProgramDriver =
 /// Starts work on the simulation's thread, which calls `done` once. Returns the closure that makes it end early.
 package typealias ProgramWork = (any ProgramHost, _ done: @escaping () -> Void) -> (_ reason: String?) -> Void
 
-/// The limits of one run of programs.
+/// The limitations of one run of programs.
 package struct RunRemarks: Sendable {
     /// The reasons why the run says nothing about the program, each with its advice.
     package var gaps: [String]
@@ -163,14 +163,14 @@ package final class RealTimeDriver: Sendable {
         let wasOverloaded: Bool? = await consul.withTestbed { [self] testbed, loop, variables, done in
             let host = RealTimeHost(on: testbed, loop, environment: variables)
             // Many programs start at once, which is no problem until the faults begin.
-            let monitor = OverloadMonitor(of: host.launcher, on: loop) { [self] in
+            let watchdog = OverloadWatchdog(of: host.launcher, on: loop) { [self] in
                 detectsOverload && testbed.state.injectionCount > 0
             }
             var isOverloaded = false
             let abort = work.begin(host) { done(isOverloaded) }
 
             func watch() {
-                isOverloaded = monitor.wasOverloaded || limit { $0.isExhausted }
+                isOverloaded = watchdog.wasOverloaded || limit { $0.isExhausted }
                 guard !isOverloaded, !isCancelled() else { return abort(Self.overload) }
                 loop.schedule(after: .milliseconds(250), owner: testbed) { _ in watch() }
             }

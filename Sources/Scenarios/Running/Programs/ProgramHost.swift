@@ -8,8 +8,8 @@ package protocol ProgramHost: AnyObject {
     var disks: any MachineDisks { get }
     /// True if the driver will report a gap.
     var hasGaps: Bool { get }
-    /// The limits that the programs have met so far.
-    var encounters: [LimitEncounter] { get }
+    /// The limitations that the programs have met so far.
+    var encounters: [LimitationEncounter] { get }
 
     /// Returns the variables that a command on an agent's machine inherits, as `NAME=value`.
     func environment(at agent: Int) -> [String]
@@ -185,7 +185,7 @@ package final class RealTimeHost: ProgramHost {
     package let testbed: Testbed
     package let hasGaps = false
     package var disks: any MachineDisks { userDisk }
-    package var encounters: [LimitEncounter] = []
+    package var encounters: [LimitationEncounter] = []
     /// Starts the command after `--`, which gets our terminal.
     package var startCommand: ((ProgramLaunch, _ environment: [String]) -> any ProgramHandle)?
 

@@ -14,10 +14,10 @@ extension ProgramSet {
     }
 
     /// Takes the findings of the rules. Call it at the scenario's end.
-    func endRules() {
+    func endClientRules() {
         guard let rules, ruleResults == nil else { return }
 
-        let undecided = expectsRules ? rules.endRecovery() : []
+        let undecided = expectsClientRules ? rules.endRecovery() : []
         var seen: Set<String> = []
         let findings = rules.findings().filter { finding in
             let detail = finding.rule == .lacksAPermission ? finding.message : finding.severity.rawValue
@@ -29,7 +29,7 @@ extension ProgramSet {
     /// The first violation fails the expectation. Each further rule gets a failure of its own.
     ///
     /// - Returns: nil if the run was aborted.
-    func checkRules(without exceptions: [String], _ limits: LimitLog) -> Outcome? {
+    func checkClientRules(without exceptions: [String], _ limitations: LimitationLog) -> Outcome? {
         guard let results = ruleResults, run.ending != .abort else { return nil }
 
         let violations = results.findings.filter { $0.severity == .violation && !exceptions.contains($0.rule.name) }
@@ -49,10 +49,10 @@ extension ProgramSet {
         )
 
         let time = violations.first.map(time) ?? .zero
-        var outcome = limits.outcome(verdict, at: time, dependingOn: [.programs, .healthChecks])
+        var outcome = limitations.outcome(verdict, at: time, dependingOn: [.programs, .healthChecks])
         if testbed.journal.mayLackRefusals, !exceptions.contains(ClientRule.noBackOff.name) {
             let advice = #"a real port can't count the connections that it refuses: add without = ["no back-off"]"#
-            outcome.gaps.insert(Gap(.pass, LimitEncounter(.uncountedRequests, advice)), at: 0)
+            outcome.gaps.insert(Gap(.pass, LimitationEncounter(.uncountedRequests, advice)), at: 0)
         }
         return outcome
     }
@@ -104,13 +104,13 @@ extension ProgramSet {
 
     private var ruleWarnings: [String] {
         let exceptions = run.scenario.expectations.flatMap { expectation -> [String] in
-            if case .rules(let names) = expectation.assertion { names } else { [] }
+            if case .clientRules(let names) = expectation.assertion { names } else { [] }
         }
         let warnings: [String] = findings.filter { !exceptions.contains($0.rule.name) }.compactMap { finding in
             let rule = "the rule " + GoQuote.quote(finding.rule.name)
             let time = finding.time.map { " (at \(tenths($0 - run.startedAt)))" } ?? ""
             return switch finding.severity {
-            case .violation: expectsRules ? nil : finding.violationSummary + time
+            case .violation: expectsClientRules ? nil : finding.violationSummary + time
             case .warning: "\(rule): \(finding.message)\(time)"
             case .notChecked: "\(rule) was not checked: \(finding.message)"
             }
@@ -120,7 +120,8 @@ extension ProgramSet {
 
     /// Describes a request that shows no timeout, although its fault was too short to violate the rule.
     private var longWait: String? {
-        guard expectsRules, let wait = ruleResults?.slowestWait, !wait.hasGivenUp, wait.time > ClientRule.usualTimeout,
+        guard expectsClientRules, let wait = ruleResults?.slowestWait, !wait.hasGivenUp,
+            wait.time > ClientRule.usualTimeout,
             !findings.contains(where: { $0.rule == .noTimeout })
         else { return nil }
 
@@ -136,7 +137,7 @@ extension ProgramSet {
         let haveFinished = replicas.indices.allSatisfy { index in
             hasFinished(index) && states[index].allSatisfy { $0.since < run.startedAt + firstStep }
         }
-        let areSetup = run.scenario.isMonitor && run.scenario.hasRuleFiles
+        let areSetup = run.scenario.isOutageTest && run.scenario.hasRuleFiles
         guard haveFinished, !areSetup, !run.scenario.hasFaultInSetup else { return nil }
 
         let reason = "all of them had finished before the first step; if they are setup, run them in a given block"

@@ -38,7 +38,7 @@ final class ProgramSet {
     /// The reason why a folder, a receiver, an exporter or a replica can't start.
     private(set) var setupError: String?
     private var startTimes: [String: Instant] = [:]
-    private var ownEncounters: [LimitEncounter] = []
+    private var ownEncounters: [LimitationEncounter] = []
     private var readyPrograms: Set<String> = []
     /// For each replica, the services that its agent had before any program started.
     private var foreignServices: [[String]] = []
@@ -68,7 +68,9 @@ final class ProgramSet {
     var isVirtual: Bool { network != nil }
     /// A delay of up to a second, so that each seed's steps meet the programs' timers in another phase.
     var phaseShift: Duration { .milliseconds((testbed.seed &- 1) &* 618 % 1_000) }
-    var expectsRules: Bool { scenario.expectations.contains { if case .rules = $0.assertion { true } else { false } } }
+    var expectsClientRules: Bool {
+        scenario.expectations.contains { if case .clientRules = $0.assertion { true } else { false } }
+    }
     var network: ClientNetwork? { (testbed as? EmbeddedTestbed)?.socketNetwork }
     var scenario: Scenario { run.scenario }
     /// The variables of the scenario's own commands, and of the agents' scripts.
@@ -205,7 +207,7 @@ final class ProgramSet {
         guard let user = try? program.otherUser() else { return nil }
         guard geteuid() == 0 else {
             run.warn(
-                LimitEncounter(
+                LimitationEncounter(
                     .otherUser,
                     "\(program.name) runs as you, and not as \(program.user), because you are not root"
                 ).text
@@ -228,7 +230,7 @@ final class ProgramSet {
     /// Starts the programs and their probes, and continues when all are ready.
     func start(then resume: @escaping () -> Void) {
         // The file says which exits are acceptable. A test suite alone may well break the rules on purpose.
-        if scenario.declaresPrograms || expectsRules {
+        if scenario.declaresPrograms || expectsClientRules {
             rules = testbed.checkRules(
                 .init(disabledRules: [.exits, .neverStarts], hasConstantLoad: true, acceptsLongTimeouts: true)
             )
@@ -309,7 +311,7 @@ final class ProgramSet {
                 ? nil : "\(condition.text) is false (\(threshold.explanation(of: sample)))"
         }
         if program.isJob, isAwaited(program) {
-            let advice = scenario.isMonitor ? "; if it is the monitor, let it keep running, without job = true" : ""
+            let advice = scenario.isOutageTest ? "; if it is the monitor, let it keep running, without job = true" : ""
             return own.allSatisfy(hasFinished) ? nil : "the job has not finished" + advice
         }
 
@@ -319,7 +321,7 @@ final class ProgramSet {
     }
 
     private func isAwaited(_ program: Program) -> Bool {
-        scenario.isMonitor || scenario.programs.contains { $0.dependencies.contains(program.name) }
+        scenario.isOutageTest || scenario.programs.contains { $0.dependencies.contains(program.name) }
     }
 
     /// Returns true once a replica has used Consul, responds to its probes, and its services pass their checks.
@@ -374,19 +376,19 @@ final class ProgramSet {
         rules.expectCurrentActivities(of: programs.indices.filter { !programs[$0].isJob }.map { replicas[$0].name })
     }
 
-    /// The limits that the programs have met so far.
-    var encounters: [LimitEncounter] {
+    /// The limitations that the programs have met so far.
+    var encounters: [LimitationEncounter] {
         let ofAddresses = replicas.compactMap { replica in
             network?.usesOfFormerAddresses[replica.agent].map { time in
                 let text = "$HOST is still the former address of the machine of \(replica.name): "
-                return LimitEncounter(.newAddress, text + "use localhost or $HOSTNAME", at: time)
+                return LimitationEncounter(.newAddress, text + "use localhost or $HOSTNAME", at: time)
             }
         }
         return context.host.encounters + ownEncounters + ofAddresses
     }
 
-    func record(_ limit: Limit, _ detail: String, at time: Instant? = nil) {
-        ownEncounters.record(LimitEncounter(limit, detail, at: time))
+    func record(_ limitation: Limitation, _ detail: String, at time: Instant? = nil) {
+        ownEncounters.record(LimitationEncounter(limitation, detail, at: time))
     }
 
     func record(_ phase: AgentPhase, of index: Int) {
@@ -464,7 +466,7 @@ final class ProgramSet {
         }
 
         // A monitor's warm-up is part of its start.
-        let isStarting = !run.hasBegun || scenario.isMonitor && run.timeline.steps.isEmpty && !run.hasEnded
+        let isStarting = !run.hasBegun || scenario.isOutageTest && run.timeline.steps.isEmpty && !run.hasEnded
         let isInCrashLoop = isStarting && !run.timeline.hasActiveFaults && replica.quickExits >= Self.maxStarts
         let couldNotStart = ShellCommand.launchFailures.contains(exit.status) || isInCrashLoop && exit.status != 0
         let isRestarted = program.restart.policy.restarts(afterStatus: Int(exit.status)) && !couldNotStart

@@ -45,7 +45,7 @@ extension ProcessReplication {
         case .member, .partitioned: checkLeadership(processes)
         }
 
-        monitorPeers(processes)
+        checkPeers(processes)
         // Resend events only after exited processes have been reported, because the events may concern those processes.
         guard let first = outbox.items.first else { return }
 
@@ -54,7 +54,7 @@ extension ProcessReplication {
         }
     }
 
-    private mutating func monitorPeers(_ processes: [String: ProcessState]) {
+    private mutating func checkPeers(_ processes: [String: ProcessState]) {
         guard case .member = phase else { return }
         // An election must not wait for new connections.
         for name in replicatedLog.voters where name != localPeer.name {

@@ -82,7 +82,7 @@ struct MemberReconciliationTests {
         leader.begin(routine)
         let server = member("s2", isServer: true)
         leader.knownServers = [leader.identity, server].map { identity in
-            AutopilotMonitor.KnownServer(
+            AutopilotTracker.KnownServer(
                 id: ServerID(identity.nodeID),
                 name: identity.nodeName,
                 status: .alive,
@@ -105,7 +105,7 @@ struct MemberReconciliationTests {
             RaftServer(suffrage: .nonvoter, id: ServerID(server.nodeID), address: "10.0.0.8:8300")
         )
         leader.knownServers = [server].map { identity in
-            AutopilotMonitor.KnownServer(
+            AutopilotTracker.KnownServer(
                 id: ServerID(identity.nodeID),
                 name: identity.nodeName,
                 status: .alive,

@@ -18,10 +18,10 @@ final class TestLeader: MeshLeader {
     let meshOfPrimary = TestPrimaryMesh()
 
     var members: [(identity: AgentIdentity, status: Member.Status)] = []
-    var knownServers: [AutopilotMonitor.KnownServer] = []
+    var knownServers: [AutopilotTracker.KnownServer] = []
     var group = RaftConfiguration()
     var canChangeGroup = true
-    private(set) var health: AutopilotMonitor
+    private(set) var health: AutopilotTracker
     private(set) var forcedToLeave: [ServerID] = []
 
     /// All commands that were proposed.
@@ -36,7 +36,7 @@ final class TestLeader: MeshLeader {
         identity = plan.identity
         configuration = plan.configuration
         acl = ACLSettings(configuration)
-        health = AutopilotMonitor(startedAt: since)
+        health = AutopilotTracker(startedAt: since)
     }
 
     func begin(_ routines: any LeaderRoutine...) {

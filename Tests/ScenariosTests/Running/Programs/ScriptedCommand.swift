@@ -9,7 +9,7 @@ import FakeConsulTestSupport
 final class ScriptedCommand: ProgramHost, ProgramHandle {
     let simulation: EmbeddedTestbed
     let disks: any MachineDisks = UserDisk()
-    var encounters: [LimitEncounter] = []
+    var encounters: [LimitationEncounter] = []
     private(set) var launch: ProgramLaunch?
     private(set) var notices: [String] = []
 

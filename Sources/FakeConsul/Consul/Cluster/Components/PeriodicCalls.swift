@@ -21,7 +21,7 @@ extension Cluster {
         guard agents.count > 1, agents[0].configuration.isObserved else { return }
 
         if periodicCalls.statistics == nil {
-            periodicCalls.statistics = now + AutopilotMonitor.updateInterval
+            periodicCalls.statistics = now + AutopilotTracker.updateInterval
         }
         if periodicCalls.coordinates == nil {
             periodicCalls.coordinates = nextCoordinateRound

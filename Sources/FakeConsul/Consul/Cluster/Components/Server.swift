@@ -39,7 +39,7 @@ final class Server {
     /// Coordinates that wait for the next batch, by node and segment.
     var pendingCoordinates: [KVKey: NodeCoordinate] = [:]
     /// This server's autopilot. Its intervals count from the start of the process.
-    var autopilot = AutopilotMonitor(startedAt: Instant(nanoseconds: 0))
+    var autopilot = AutopilotTracker(startedAt: Instant(nanoseconds: 0))
     /// The latest sample of the server's own catalog and those of its peers (`consul agent/consul/server_overview.go`).
     var overview = PeriodicSample<[Catalog]>(every: Metrics.reportingInterval)
     /// Usage numbers for metrics. They are computed when they are read.

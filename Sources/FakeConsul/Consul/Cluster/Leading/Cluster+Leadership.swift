@@ -308,10 +308,10 @@ extension Leadership: Leader {
         }
     }
 
-    var knownServers: [AutopilotMonitor.KnownServer] { cluster.knownServers(of: agent, server) }
+    var knownServers: [AutopilotTracker.KnownServer] { cluster.knownServers(of: agent, server) }
     var group: RaftConfiguration { server.raft.membership.latest }
     var canChangeGroup: Bool { server.raft.canChangeMembership }
-    var health: AutopilotMonitor { server.autopilot }
+    var health: AutopilotTracker { server.autopilot }
 
     func changeGroup(_ change: MembershipChange, if isNeeded: @escaping (RaftConfiguration) -> Bool) {
         if case .addNonvoter(let id, _) = change, hasUnrelatedLog(id) {

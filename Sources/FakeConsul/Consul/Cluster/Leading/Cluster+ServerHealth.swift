@@ -16,7 +16,7 @@ extension Cluster {
 
     /// Starts autopilot with a server's process, and runs the first health check.
     func beginAutopilot(of agent: Agent) {
-        agent.server?.autopilot = AutopilotMonitor(startedAt: now)
+        agent.server?.autopilot = AutopilotTracker(startedAt: now)
         checkHealth(by: agent)
     }
 
@@ -37,15 +37,15 @@ extension Cluster {
         of agent: Agent,
         _ server: Server,
         leader: ServerID?
-    ) -> AutopilotMonitor.Inputs {
+    ) -> AutopilotTracker.Inputs {
         let known = knownServers(of: agent, server)
-        let tick = server.autopilot.lastTick(of: AutopilotMonitor.updateInterval, before: now)
+        let tick = server.autopilot.lastTick(of: AutopilotTracker.updateInterval, before: now)
         var statistics: [ServerID: AutopilotState.Statistics] = [:]
         for peer in known where peer.status != .left {
             statistics[peer.id] = fetchStatistics(of: peer.id, from: agent, at: tick)
         }
 
-        return AutopilotMonitor.Inputs(
+        return AutopilotTracker.Inputs(
             configuration: autopilotConfiguration(of: server, agent),
             raft: server.raft.membership.latest,
             known: known,
@@ -55,7 +55,7 @@ extension Cluster {
     }
 
     /// Returns the servers that are members of the gossip pool.
-    func knownServers(of agent: Agent, _ server: Server) -> [AutopilotMonitor.KnownServer] {
+    func knownServers(of agent: Agent, _ server: Server) -> [AutopilotTracker.KnownServer] {
         serverAgents.compactMap { peer in
             guard peer.identity.datacenter == agent.identity.datacenter else { return nil }
             // A server knows itself even before gossip has started.
@@ -63,7 +63,7 @@ extension Cluster {
             guard status != .none else { return nil }
 
             let node = server.store.catalog.node(named: peer.identity.nodeName)?.value
-            return AutopilotMonitor.KnownServer(
+            return AutopilotTracker.KnownServer(
                 id: ServerID(peer.identity.nodeID),
                 name: peer.identity.nodeName,
                 status: AutopilotState.NodeStatus(status),
@@ -107,7 +107,7 @@ extension Cluster {
         var random = random.fork("statistics \(agent.number) \(peer.number) \((tick - machines.startedAt).nanoseconds)")
         let there = links.travelTime(from: agent.machine, to: peer.machine, using: &random)
         let back = links.travelTime(from: peer.machine, to: agent.machine, using: &random)
-        return there + back <= AutopilotMonitor.updateInterval / 2
+        return there + back <= AutopilotTracker.updateInterval / 2
     }
 
     /// Returns the time since a server's last contact with its leader. Between heartbeats the leader sends its commit

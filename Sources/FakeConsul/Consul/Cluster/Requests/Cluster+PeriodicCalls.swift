@@ -4,7 +4,7 @@
 extension Cluster {
     func logPeriodicCalls() {
         if let due = periodicCalls.statistics, due <= now {
-            periodicCalls.statistics = logStatisticsErrors() ? now + AutopilotMonitor.updateInterval : nil
+            periodicCalls.statistics = logStatisticsErrors() ? now + AutopilotTracker.updateInterval : nil
         }
         if let due = periodicCalls.coordinates, due <= now {
             periodicCalls.coordinates = logCoordinateErrors() ? nextCoordinateRound : nil
@@ -22,7 +22,7 @@ extension Cluster {
 
                 let failure = connectionFailure(from: agent, to: peer)
                 let isSlow =
-                    links.maxRoundTrip(between: agent.machine, and: peer.machine) > AutopilotMonitor.updateInterval / 2
+                    links.maxRoundTrip(between: agent.machine, and: peer.machine) > AutopilotTracker.updateInterval / 2
                 guard failure != nil || isSlow else { continue }
 
                 let status = membership.status(of: peer, seenBy: agent)

@@ -7,26 +7,28 @@ import Testing
 @testable import FakeConsul
 @testable import Scenarios
 
-/// The limits that need no process. `fixtures/scenarios` and `ScenarioProgramTests` have the others.
-struct LimitTests {
+/// The limitations that need no process. `fixtures/scenarios` and `ScenarioProgramTests` have the others.
+struct LimitationTests {
     private static let program = #"program "app" { command = "true" } "#
 
-    @Test func limitsPage_hasEveryLimit() throws {
+    @Test func limitationsPage_hasEveryLimit() throws {
         var tables: [[String]] = [[], [], [], [], []]
-        for limit in Limit.all {
+        for limitation in Limitation.all {
             let (table, answer): (Int, String?) =
-                switch limit.answer {
+                switch limitation.answer {
                 case .rejected(let cure): (0, cure)
                 case .obstacle: (1, nil)
                 case .noticed(let effect, _, _): (2, effect)
                 case .unnoticed(let cure): (3, cure)
                 case .harmless(let reason): (4, reason)
                 }
-            tables[table].append("| \(limit.name) | \(limit.difference) |" + (answer.map { " \($0). |" } ?? ""))
+            tables[table].append(
+                "| \(limitation.name) | \(limitation.difference) |" + (answer.map { " \($0). |" } ?? "")
+            )
         }
 
         let tests = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
-        let path = tests.appendingPathComponent("../../../docs/reference/limits.md").path
+        let path = tests.appendingPathComponent("../../../docs/reference/limitations.md").path
         let old = try String(contentsOfFile: path, encoding: .utf8)
         var lines: [String] = []
         var isInTable = false
@@ -39,7 +41,11 @@ struct LimitTests {
         if ProcessInfo.processInfo.environment["UPDATE_DOCUMENTS"] == "1" {
             try page.write(toFile: path, atomically: true, encoding: .utf8)
         }
-        expectEqual(page, old, "docs/reference/limits.md is old: UPDATE_DOCUMENTS=1 swift test --filter limitsPage")
+        expectEqual(
+            page,
+            old,
+            "docs/reference/limitations.md is old: UPDATE_DOCUMENTS=1 swift test --filter limitationsPage"
+        )
     }
 
     @Test(arguments: [
@@ -90,27 +96,30 @@ struct LimitTests {
             """
         let run = try Scenario(parsing: text).run()
         expectEqual(run.verdict.name, verdict, "\(run)")
-        expect(run.description, contains: "(limit: ")
+        expect(run.description, contains: "(limitation: ")
     }
 
     @Test(arguments: [
-        (Limit.overload, #"step { crash = "s3"  for = "5s" }"#, "inconclusive"),
+        (Limitation.overload, #"step { crash = "s3"  for = "5s" }"#, "inconclusive"),
         (.flood, #"step { crash = "s3"  for = "5s" }"#, "failed"),
     ])
-    func failureOfAProgram_isOnlyWithdrawn_ifTheLimitCanHaveCausedIt(limit: Limit, step: String, verdict: String) throws
-    {
+    func failureOfAProgram_isOnlyWithdrawn_ifTheLimitCanHaveCausedIt(
+        limitation: Limitation,
+        step: String,
+        verdict: String
+    ) throws {
         let command = try ScriptedCommand(in: Scenario(parsing: step + #" expect { that = "value of a = 1" }"#))
         command.testbed.driver.send(
             try require(Request(method: "GET", target: "/v1/kv/a", headers: [], body: [])),
             to: 0
         ) { _, _ in }
         command.simulation.advance(by: .seconds(20))
-        command.encounters = [LimitEncounter(limit, "it has happened", at: command.testbed.now)]
+        command.encounters = [LimitationEncounter(limitation, "it has happened", at: command.testbed.now)]
         try expectEqual(command.finish(with: 0).checks[0].verdict.name, verdict)
     }
 
     @Test func settingWithoutEffect_getsAWarning() throws {
         let run = try Scenario(parsing: #"config { ports { grpc = 8502 } } step { put = "a" }"#).run()
-        expect(run.description, contains: "ports.grpc (limit: other settings without effect)")
+        expect(run.description, contains: "ports.grpc (limitation: other settings without effect)")
     }
 }

@@ -2,9 +2,9 @@
 
 import FakeConsul
 
-/// The limits that a run has met, as gaps of the series that they can have falsified.
-struct LimitLog {
-    let encounters: [LimitEncounter]
+/// The limitations that a run has met, as gaps of the series that they can have falsified.
+struct LimitationLog {
+    let encounters: [LimitationEncounter]
 
     private let origin: Instant
     /// The times at which a step or a random fault has given the programs a new reason to fail.
@@ -17,7 +17,7 @@ struct LimitLog {
     init(_ run: RunningScenario) {
         let testbed = run.testbed
         var found = (run.programs?.encounters ?? []).filter { encounter in
-            switch encounter.limit {
+            switch encounter.limitation {
             // The programs may take their time until the scenario starts.
             case .computing, .computingInService: encounter.period.map { $0.upperBound >= run.startedAt } == true
             default: true
@@ -25,18 +25,18 @@ struct LimitLog {
         }
 
         let skippedCheck = testbed.skippedHealthCheck
-        found += testbed.isolatedCall.map { [LimitEncounter(.outsideCall, $0.text, at: $0.at)] } ?? []
-        found += skippedCheck.map { [LimitEncounter(.skippedCheck, $0)] } ?? []
+        found += testbed.isolatedCall.map { [LimitationEncounter(.outsideCall, $0.text, at: $0.at)] } ?? []
+        found += skippedCheck.map { [LimitationEncounter(.skippedCheck, $0)] } ?? []
         found += testbed.healthCheckGaps.filter { $0 != skippedCheck }.prefix(1).map {
-            LimitEncounter(.unknownTarget, $0)
+            LimitationEncounter(.unknownTarget, $0)
         }
-        found += testbed.watchGaps.prefix(1).map { LimitEncounter(.watchHandlers, $0) }
+        found += testbed.watchGaps.prefix(1).map { LimitationEncounter(.watchHandlers, $0) }
         if let (text, start) = testbed.gossipGap {
-            var encounter = LimitEncounter(.largeGossipPool, text)
+            var encounter = LimitationEncounter(.largeGossipPool, text)
             encounter.period = start...testbed.now
             found.append(encounter)
         }
-        found += run.settingsWithoutEffect.map { [LimitEncounter(.settings, $0)] } ?? []
+        found += run.settingsWithoutEffect.map { [LimitationEncounter(.settings, $0)] } ?? []
 
         encounters = found
         origin = run.startedAt
@@ -44,13 +44,13 @@ struct LimitLog {
         hasPrograms = !run.scenario.programs.isEmpty
     }
 
-    func gaps(for inputs: Limit.Inputs, in window: Window) -> [Gap] {
+    func gaps(for inputs: Limitation.Inputs, in window: Window) -> [Gap] {
         encounters.compactMap { gap(of: $0, for: inputs.union(.cluster), in: window) }
     }
 
-    private func gap(of encounter: LimitEncounter, for inputs: Limit.Inputs, in window: Window) -> Gap? {
+    private func gap(of encounter: LimitationEncounter, for inputs: Limitation.Inputs, in window: Window) -> Gap? {
         let period = encounter.period.map { ($0.lowerBound - origin)...($0.upperBound - origin) }
-        switch encounter.limit.answer {
+        switch encounter.limitation.answer {
         case .obstacle where inputs.contains(.programs):
             let start = period?.lowerBound ?? .zero
             var gap = Gap(.failure, encounter)
@@ -63,7 +63,7 @@ struct LimitLog {
             {
                 return nil
             }
-            if encounter.limit == .unknownTarget, !hasPrograms {
+            if encounter.limitation == .unknownTarget, !hasPrograms {
                 results = .all
             }
 
@@ -76,7 +76,7 @@ struct LimitLog {
     }
 
     /// Returns the result of a check of the whole run, with the gaps that can have decided it.
-    func outcome(_ verdict: Verdict, at time: Duration, dependingOn inputs: Limit.Inputs) -> Outcome {
+    func outcome(_ verdict: Verdict, at time: Duration, dependingOn inputs: Limitation.Inputs) -> Outcome {
         let window = Window(start: .zero, end: Self.never, countsFrom: nil, scenarioEnd: Self.never)
         return Outcome(verdict: verdict, at: time, gaps: gaps(for: inputs, in: window))
     }

@@ -4,7 +4,7 @@ import FakeConsul
 import Scenarios
 
 /// Rule files that promtool has accepted, with the Prometheus and the Alertmanager around them. All runs share them.
-struct LoadedRules: Sendable {
+struct LoadedAlertRules: Sendable {
     struct Options: Sendable {
         var scraping: Scraping
         /// The setups that the user may have instead, each with the flags that would say so.

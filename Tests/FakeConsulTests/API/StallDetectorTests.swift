@@ -7,11 +7,11 @@ import Testing
 @testable import FakeConsul
 @testable import FakeConsulHarness
 
-struct RunMonitorTests {
+struct StallDetectorTests {
     @Test func watchdog_warnsOnce_whenThereIsNoProgress() throws {
-        let monitor = RunMonitor(RunSchedule(seed: 7))
+        let monitor = StallDetector(RunSchedule(seed: 7))
         let scheduler = TaskScheduler(on: try EventLoop(), runtime: nil, schedule: RunSchedule(seed: 7))
-        let seconds = 0..<3 * RunMonitor.secondsUntilWarning
+        let seconds = 0..<3 * StallDetector.secondsUntilWarning
         for _ in seconds {
             monitor.recordProgress(in: SimulatedTask("the worker", role: .spawned, on: scheduler))
             expectNil(monitor.countSecond())

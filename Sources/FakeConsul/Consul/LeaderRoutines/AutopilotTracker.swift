@@ -5,7 +5,7 @@
 ///
 /// This type has no timers. Both intervals count from the start of the server's process. A check only finds something
 /// new after a change, so `update` is only called after a change, or when the state is read.
-struct AutopilotMonitor: Sendable {
+struct AutopilotTracker: Sendable {
     static let updateInterval = Duration.seconds(2)
     static let reconcileInterval = Duration.seconds(10)
 

@@ -3,7 +3,7 @@
 import FakeConsul
 import Scenarios
 
-extension LoadedRules: AlertRules {
+extension LoadedAlertRules: AlertRules {
     func check(_ selector: String) throws(FakeConsulError) {
         try AlertSelector(selector).check(against: self)
     }

@@ -5,7 +5,7 @@ import FakeConsulLibC
 /// Prints the schedule of a run that can't report it itself, because the user's code has crashed or doesn't suspend.
 ///
 /// It never ends a run: a thread that makes no progress may only be on a busy machine, or in a debugger.
-final class RunMonitor: @unchecked Sendable {
+final class StallDetector: @unchecked Sendable {
     private struct Progress {
         var task: SimulatedTask?
         var idleSeconds = 0
@@ -20,8 +20,8 @@ final class RunMonitor: @unchecked Sendable {
 
     static let secondsUntilWarning = 10
     private static let signalStackSize = 256 << 10
-    private static let current = ThreadLocal<RunMonitor>()
-    private static let watchdog = Locked((monitors: [RunMonitor](), isRunning: false))
+    private static let current = ThreadLocal<StallDetector>()
+    private static let watchdog = Locked((detectors: [StallDetector](), isRunning: false))
 
     init(_ schedule: RunSchedule) {
         self.schedule = schedule
@@ -37,13 +37,13 @@ final class RunMonitor: @unchecked Sendable {
         addSignalStack()
 
         Self.watchdog { watchdog in
-            watchdog.monitors.append(self)
+            watchdog.detectors.append(self)
             watchdog.isRunning = watchdog.isRunning || (try? Threads.startOrThrow { Self.watch() }) != nil
         }
     }
 
     func stop() {
-        Self.watchdog { $0.monitors.removeAll { $0 === self } }
+        Self.watchdog { $0.detectors.removeAll { $0 === self } }
         removeSignalStack()
         Self.current.value = nil
     }
@@ -72,18 +72,18 @@ final class RunMonitor: @unchecked Sendable {
 
     /// Runs until there is nothing left to monitor.
     private static func watch() {
-        var monitors: [RunMonitor]
+        var detectors: [StallDetector]
         repeat {
             sleep(1)
-            monitors = watchdog { watchdog in
-                watchdog.isRunning = !watchdog.monitors.isEmpty
-                return watchdog.monitors
+            detectors = watchdog { watchdog in
+                watchdog.isRunning = !watchdog.detectors.isEmpty
+                return watchdog.detectors
             }
 
-            for warning in monitors.compactMap({ $0.countSecond() }) {
+            for warning in detectors.compactMap({ $0.countSecond() }) {
                 _ = write(STDERR_FILENO, warning, warning.utf8.count)
             }
-        } while !monitors.isEmpty
+        } while !detectors.isEmpty
     }
 
     // MARK: Crashes
@@ -95,7 +95,7 @@ final class RunMonitor: @unchecked Sendable {
         var action = sigaction()
         // After a stack overflow, Swift's backtracer reads unmapped memory, and must be able to catch that SIGSEGV.
         action.sa_flags = SA_SIGINFO | SA_ONSTACK | SA_NODEFER
-        action.handler = { RunMonitor.handle($0, $1, $2) }
+        action.handler = { StallDetector.handle($0, $1, $2) }
         for number in [SIGILL, SIGTRAP, SIGABRT, SIGSEGV, SIGBUS] {
             sigaction(number, &action, previousActions + Int(number))
         }

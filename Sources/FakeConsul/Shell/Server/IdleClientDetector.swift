@@ -2,8 +2,8 @@
 
 /// Decides when a host's clients have finished acting at the current virtual time, so that the clock may move.
 ///
-/// For clients in this process, the `IdleMonitor` observes that. `RemoteClients` estimates it for the others.
-final class ClientMonitor {
+/// For clients in this process, the `IdleDetector` observes that. `RemoteClients` estimates it for the others.
+final class IdleClientDetector {
     private struct OpenRequest {
         let record: JournalRecord
         /// True if it is meant to stay open: a blocking query, or a stream.
@@ -17,7 +17,7 @@ final class ClientMonitor {
     /// Called when `checkIdle` may have another result than before, or with the reason why it never will.
     var onChange: (FakeConsulError?) -> Void = { _ in }
     /// Prints a note for the user. Tests replace it.
-    var printNote: (String) -> Void = IdleMonitor.printNote
+    var printNote: (String) -> Void = IdleDetector.printNote
     /// The server that has the clients' connections; nil until it has been created.
     weak var server: HTTPServer?
     var isAdvancing = false
@@ -238,15 +238,15 @@ final class ClientMonitor {
 
     func stopWaiting() {
         waitNumber += 1
-        idleWait.take().map(IdleMonitor.shared.cancel)
+        idleWait.take().map(IdleDetector.shared.cancel)
         timer.take().map(loop.cancel)
     }
 
     /// Calls `completion` on another thread, once this process is idle. Returns the number of the wait.
     @discardableResult
-    func awaitIdleProcess(_ completion: @escaping @Sendable (IdleMonitor.Outcome) -> Void) -> Int {
+    func awaitIdleProcess(_ completion: @escaping @Sendable (IdleDetector.Outcome) -> Void) -> Int {
         let ignored = presence?.executorsBlockedByTest ?? []
-        return IdleMonitor.shared.wait(limit: loop.timeouts.busyProcess, ignoring: ignored, completion)
+        return IdleDetector.shared.wait(limit: loop.timeouts.busyProcess, ignoring: ignored, completion)
     }
 
     private func startIdleWait() {
@@ -256,7 +256,7 @@ final class ClientMonitor {
         }
     }
 
-    private func endIdleWait(_ number: Int, _ outcome: IdleMonitor.Outcome) {
+    private func endIdleWait(_ number: Int, _ outcome: IdleDetector.Outcome) {
         guard number == waitNumber, idleWait != nil else { return }
 
         stopWaiting()

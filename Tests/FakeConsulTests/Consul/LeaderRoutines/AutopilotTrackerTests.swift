@@ -5,9 +5,9 @@ import Testing
 
 @testable import FakeConsul
 
-struct AutopilotMonitorTests {
+struct AutopilotTrackerTests {
     private let start = Instant(nanoseconds: 0)
-    private var autopilot = AutopilotMonitor(startedAt: Instant(nanoseconds: 0))
+    private var autopilot = AutopilotTracker(startedAt: Instant(nanoseconds: 0))
 
     private func id(_ number: Int) -> ServerID {
         ServerID("s\(number)")
@@ -21,12 +21,12 @@ struct AutopilotMonitorTests {
         )
     }
 
-    private func known(_ statuses: AutopilotState.NodeStatus?...) -> [AutopilotMonitor.KnownServer] {
+    private func known(_ statuses: AutopilotState.NodeStatus?...) -> [AutopilotTracker.KnownServer] {
         statuses.enumerated().compactMap { number, status in
             guard let status else { return nil }
 
             let name = "s\(number + 1)"
-            return AutopilotMonitor.KnownServer(
+            return AutopilotTracker.KnownServer(
                 id: id(number + 1),
                 name: name,
                 status: status,
@@ -38,17 +38,17 @@ struct AutopilotMonitorTests {
 
     private func findings(
         _ raft: RaftConfiguration,
-        _ known: [AutopilotMonitor.KnownServer],
+        _ known: [AutopilotTracker.KnownServer],
         leader: Int? = 1,
         indexes: [LogIndex?] = [300, 300, 300]
-    ) -> AutopilotMonitor.Inputs {
+    ) -> AutopilotTracker.Inputs {
         var statistics: [ServerID: AutopilotState.Statistics] = [:]
         for (number, index) in indexes.enumerated() {
             guard let index else { continue }
             statistics[id(number + 1)] = AutopilotState.Statistics(lastContact: .zero, lastTerm: 2, lastIndex: index)
         }
 
-        return AutopilotMonitor.Inputs(
+        return AutopilotTracker.Inputs(
             configuration: AutopilotConfiguration(),
             raft: raft,
             known: known,
@@ -95,14 +95,14 @@ struct AutopilotMonitorTests {
     }
 
     @Test mutating func beats_countFromTheStartOfTheProcess() {
-        autopilot = AutopilotMonitor(startedAt: start + .milliseconds(700))
+        autopilot = AutopilotTracker(startedAt: start + .milliseconds(700))
         let now = start + .seconds(23)
         expectEqual(
-            autopilot.nextTick(of: AutopilotMonitor.updateInterval, after: now),
+            autopilot.nextTick(of: AutopilotTracker.updateInterval, after: now),
             start + .milliseconds(24_700)
         )
         expectEqual(
-            autopilot.nextTick(of: AutopilotMonitor.reconcileInterval, after: now),
+            autopilot.nextTick(of: AutopilotTracker.reconcileInterval, after: now),
             start + .milliseconds(30_700)
         )
         expect(autopilot.isDue(at: now))
@@ -133,17 +133,17 @@ struct AutopilotMonitorTests {
     @Test func deadServers_areRemoved_asFarAsQuorumAllows() {
         let raft = group(.voter, .voter, .voter)
         let configuration = AutopilotConfiguration()
-        let removals = { AutopilotMonitor.removals(from: $0, known: $1, configuration) }
+        let removals = { AutopilotTracker.removals(from: $0, known: $1, configuration) }
         expectEqual(removals(raft, known(.alive, .failed, .alive)).failed, [id(2)])
         expectEqual(removals(raft, known(.alive, .failed, .failed)).failed, [id(2)])
-        expectEqual(removals(group(.voter, .voter), known(.alive, .failed)), AutopilotMonitor.Removals())
+        expectEqual(removals(group(.voter, .voter), known(.alive, .failed)), AutopilotTracker.Removals())
     }
 
     @Test func staleServers_leaveTheGroup_beforeFailedOnes() {
         let raft = group(.voter, .voter, .voter)
         let members = known(.alive, .failed, nil)
-        let removals = AutopilotMonitor.removals(from: raft, known: members, AutopilotConfiguration())
-        expectEqual(removals, AutopilotMonitor.Removals(stale: [id(3)], failed: []))
+        let removals = AutopilotTracker.removals(from: raft, known: members, AutopilotConfiguration())
+        expectEqual(removals, AutopilotTracker.Removals(stale: [id(3)], failed: []))
     }
 
     @Test func deadServer_isKept_atTheMinimumQuorum_orWithCleanupDisabled() {
@@ -152,15 +152,15 @@ struct AutopilotMonitorTests {
         var configuration = AutopilotConfiguration()
         configuration.minQuorum = 3
         expectEqual(
-            AutopilotMonitor.removals(from: raft, known: dead, configuration),
-            AutopilotMonitor.Removals()
+            AutopilotTracker.removals(from: raft, known: dead, configuration),
+            AutopilotTracker.Removals()
         )
 
         configuration.minQuorum = 0
         configuration.cleanupDeadServers = false
         expectEqual(
-            AutopilotMonitor.removals(from: raft, known: dead, configuration),
-            AutopilotMonitor.Removals()
+            AutopilotTracker.removals(from: raft, known: dead, configuration),
+            AutopilotTracker.Removals()
         )
     }
 

@@ -2,16 +2,16 @@
 
 import FakeConsul
 
-/// Rejects the files with programs that would meet a limit of the simulation.
+/// Rejects the files with programs that would meet a limitation of the simulation.
 extension ResolvedScenario {
-    func checkLimits(
+    func checkLimitations(
         of actions: [(path: String, action: Action)],
         on testbed: Testbed,
         with validator: StepValidator
     ) throws(FakeConsulError) {
         let isVirtual = testbed is EmbeddedTestbed
         guard isVirtual || scenario.startTime == nil else {
-            throw Limit.dateInRealTime.error("this run can't choose its date", field: "start_time")
+            throw Limitation.dateInRealTime.error("this run can't choose its date", field: "start_time")
         }
         guard scenario.declaresPrograms else { return }
 
@@ -33,7 +33,7 @@ extension ResolvedScenario {
             let field = "\(path).\(fault.kind)"
             if !isVirtual, let (a, b) = validator.link(among: agents, affectedBy: fault) {
                 let problem = "in real time, this fault would not apply between \(name(at: a)) and \(name(at: b))"
-                throw Limit.linksInRealTime.error(problem, field: field)
+                throw Limitation.linksInRealTime.error(problem, field: field)
             }
             if let agent = validator.machines(withClockOrDiskOf: fault).first(where: agents.contains) {
                 try Self.checkClockOrDisk(fault, of: name(at: agent), isVirtual: isVirtual, field: field)
@@ -44,7 +44,7 @@ extension ResolvedScenario {
             where affected.contains(agent) && !placesItself[replica] && hosts.contains(testbed.agents[agent].name) {
                 let problem =
                     "\(names[replica]) shares its machine with instances, so this fault would not separate them"
-                throw Limit.sharedMachines.error(problem, field: field)
+                throw Limitation.sharedMachines.error(problem, field: field)
             }
         }
     }
@@ -58,11 +58,14 @@ extension ResolvedScenario {
         switch fault {
         case .fillDisk, .skewClock(_, _, rate: 1):
             guard !isVirtual else { return }
-            throw Limit.machinesInRealTime.error("in real time, this fault would not affect \(replica)", field: field)
+            throw Limitation.machinesInRealTime.error(
+                "in real time, this fault would not affect \(replica)",
+                field: field
+            )
         case .skewClock:
-            throw Limit.clocksAndDisks.error("rate would not affect \(replica)", field: field)
+            throw Limitation.clocksAndDisks.error("rate would not affect \(replica)", field: field)
         default:
-            throw Limit.clocksAndDisks.error("this fault would not affect \(replica)", field: field)
+            throw Limitation.clocksAndDisks.error("this fault would not affect \(replica)", field: field)
         }
     }
 
@@ -70,10 +73,10 @@ extension ResolvedScenario {
     func checkOutsideCallsInRealTime(on testbed: Testbed) throws(FakeConsulError) {
         if let index = scenario.receivers.firstIndex(where: { $0.host != nil }) {
             let problem = "in real time, a call would reach the real \(scenario.receivers[index].host ?? "")"
-            throw Limit.pagesInRealTime.error(problem, field: "receiver[\(index)].host")
+            throw Limitation.pagesInRealTime.error(problem, field: "receiver[\(index)].host")
         }
         if let host = testbed.outsideHandlerHost(besides: scenario.receivers.map { $0.name.lowercased() }) {
-            throw Limit.pagesInRealTime.error("in real time, a watch would call the real \(host)", field: "config")
+            throw Limitation.pagesInRealTime.error("in real time, a watch would call the real \(host)", field: "config")
         }
 
         let handlers = scenario.watches.map {
@@ -92,7 +95,7 @@ extension ResolvedScenario {
             guard let service else { return }
 
             let problem = "in real time, this could page a real person, because it mentions \(service)"
-            throw Limit.pagesInRealTime.error(problem, field: field)
+            throw Limitation.pagesInRealTime.error(problem, field: field)
         }
         for (field, command) in commands {
             for source in Self.texts(of: command, in: [scenario.path(of: ".")]) {
@@ -108,7 +111,7 @@ extension ResolvedScenario {
         // No search finds the address in a compiled monitor, or in one that reads it from Consul.
         if scenario.startsProcesses, let index = scenario.receivers.firstIndex(where: \.pages) {
             let problem = "in real time, nothing keeps your monitor from paging a real person"
-            throw Limit.pagesInRealTime.error(problem, field: "receiver[\(index)]")
+            throw Limitation.pagesInRealTime.error(problem, field: "receiver[\(index)]")
         }
     }
 
@@ -165,7 +168,7 @@ extension ResolvedScenario {
     private func checkServicesInConfig() throws(FakeConsulError) {
         let keys = (JSONValue.reading(Array(scenario.configuration.utf8))?.members ?? []).map(\.name)
         if let key = keys.first(where: ["service", "services", "check", "checks"].contains) {
-            throw Limit.servicesInConfig.error("\(key) would only apply to the first server", field: "config")
+            throw Limitation.servicesInConfig.error("\(key) would only apply to the first server", field: "config")
         }
     }
 
@@ -177,7 +180,7 @@ extension ResolvedScenario {
             let ports = text.contains("CONSUL_HTTP_ADDR:-") ? [] : ["localhost:8500", "127.0.0.1:8500"]
             if let address = (names + ports).first(where: text.contains) {
                 let problem = "in real time, \(address) does not lead to the simulation"
-                throw Limit.namesInRealTime.error(problem, field: "program[\(index)]")
+                throw Limitation.namesInRealTime.error(problem, field: "program[\(index)]")
             }
         }
 
@@ -186,7 +189,7 @@ extension ResolvedScenario {
                 scenario.replicas(named: probe.target)?.count != 1
             {
                 let problem = "in real time, replicas can't share a port, so give only the path"
-                throw Limit.namesInRealTime.error(problem, field: "probe[\(index)].get")
+                throw Limitation.namesInRealTime.error(problem, field: "probe[\(index)].get")
             }
         }
     }

@@ -6,11 +6,11 @@ import FakeConsulLibC
 ///
 /// The kernel doesn't know which test a thread works for, so parallel tests wait for each other. One thread scans for
 /// all of them, and each idle moment lets all of their clocks take a step.
-package final class IdleMonitor: Sendable {
+package final class IdleDetector: Sendable {
     enum Outcome: Sendable {
         /// The process has been idle at some moment after this time, in microseconds of the monotonic clock.
         case idle(after: Int64)
-        /// The monitor can't tell, for this reason, so it has only waited for a moment.
+        /// The detector can't tell, for this reason, so it has only waited for a moment.
         case unknown(String)
         /// The process has not been idle within the limit, for this reason.
         case busy(String)
@@ -43,7 +43,7 @@ package final class IdleMonitor: Sendable {
         case delay, mainActor, pool
     }
 
-    static let shared = IdleMonitor()
+    static let shared = IdleDetector()
     /// The default of `EventLoop.Timeouts.busyProcess`. Our own tests raise it.
     package static let defaultLimit = Locked(Duration.seconds(60))
 
@@ -57,7 +57,7 @@ package final class IdleMonitor: Sendable {
         "Dispatch spins on a writable socket, as it does on Linux while URLSession waits for a slow server"
     private static let timeUntilNote = Duration.seconds(15)
 
-    /// Calls `completion` once, on the monitor's thread. It must not block.
+    /// Calls `completion` once, on the detector's thread. It must not block.
     ///
     /// - Parameters:
     ///   - limit: the time for which the process may be busy. Time doesn't count if the work is known to end.
@@ -104,7 +104,7 @@ package final class IdleMonitor: Sendable {
         }
     }
 
-    // MARK: The monitor's thread
+    // MARK: The detector's thread
 
     private func run() {
         let observer = ProcessObserver(mainActor)
@@ -197,7 +197,7 @@ package final class IdleMonitor: Sendable {
 
 private enum ProcessActivity: Equatable {
     /// All threads sleep. Those of the blocked executors do so in the middle of a job, so other jobs may wait for them.
-    case asleep(blocked: IdleMonitor.Executors)
+    case asleep(blocked: IdleDetector.Executors)
     case busy, unknown
 }
 
@@ -261,8 +261,8 @@ private final class ProcessObserver {
 
     private var hasPendingJobs: Bool { jobs { $0.pending > 0 } }
 
-    private var executorsWithJobs: IdleMonitor.Executors {
-        let pool: IdleMonitor.Executors = hasPendingJobs ? .pool : []
+    private var executorsWithJobs: IdleDetector.Executors {
+        let pool: IdleDetector.Executors = hasPendingJobs ? .pool : []
         return mainActor.isBehind ? pool.union(.main) : pool
     }
 
@@ -295,7 +295,7 @@ private final class ProcessObserver {
     /// The process is never idle then. `SpinningClient` prevents that for our own servers, but not for the test's.
     func isOnlySpinning(period: inout BusyPeriod) -> Bool {
         for _ in 0..<Self.spinSamples {
-            IdleMonitor.pause(for: .microseconds(50))
+            IdleDetector.pause(for: .microseconds(50))
             for socket in Platform.writableSocketsOfDispatch {
                 period.writableCounts[socket, default: 0] += 1
             }
@@ -338,17 +338,17 @@ private final class ProcessObserver {
     /// that was waiting in front of it.
     private func awaitSleep() -> Bool {
         (1...Self.maxAttempts).contains { attempt in
-            IdleMonitor.pause(for: .microseconds(10 * (attempt - 1)))
+            IdleDetector.pause(for: .microseconds(10 * (attempt - 1)))
             return scanner.scan() == .asleep
         }
     }
 
     /// Returns the executors that have not run their jobs when all threads sleep again; nil if threads stay busy.
-    private func awaitJobs(except blocked: IdleMonitor.Executors) -> IdleMonitor.Executors? {
+    private func awaitJobs(except blocked: IdleDetector.Executors) -> IdleDetector.Executors? {
         for attempt in 1...Self.maxAttempts {
             guard !executorsWithJobs.isSubset(of: blocked) else { return blocked }
 
-            IdleMonitor.pause(for: .microseconds(10 * attempt))
+            IdleDetector.pause(for: .microseconds(10 * attempt))
             if attempt > 3, scanner.scan() == .asleep {
                 return executorsWithJobs.union(blocked)
             }
