@@ -398,7 +398,7 @@ struct ConsulCommandTests {
         let created = try await run(create, at: consul, environment: environment).output
         let token = try JSONValue(parsing: Array(created.utf8))
         let id = token["AccessorID"]?.text ?? ""
-        let secret = token["SecretID"]?.text ?? ""
+        let secret = try require(token["SecretID"]?.text)
         let read = ["acl", "token", "read", "-format=json", "-accessor-id=" + id]
         try await expectEqual(run(read, at: consul, environment: environment).output, created)
         expectEqual(token["Description"], .string("Ours"))

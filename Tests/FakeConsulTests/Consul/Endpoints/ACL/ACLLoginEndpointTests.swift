@@ -142,11 +142,11 @@ struct ACLLoginEndpointTests {
         expectEqual(acl.send("POST", "/v1/acl/login", #"{"AuthMethod":"jwt"}"#).text, "missing jwt")
     }
 
-    @Test func loginToken_isInvalid_afterItsTTLOrLogout() {
+    @Test func loginToken_isInvalid_afterItsTTLOrLogout() throws {
         _ = makeMethod(#","MaxTokenTTL":"2m""#)
         _ = bind("service", "web")
-        let first = JSONValue.reading(Array(login(claims()).text.utf8))?["SecretID"]?.text ?? ""
-        let second = JSONValue.reading(Array(login(claims()).text.utf8))?["SecretID"]?.text ?? ""
+        let first = try require(JSONValue.reading(Array(login(claims()).text.utf8))?["SecretID"]?.text)
+        let second = try require(JSONValue.reading(Array(login(claims()).text.utf8))?["SecretID"]?.text)
         expectEqual(acl.send("POST", "/v1/acl/logout", token: first).text, "true\n")
         expectEqual(acl.send("GET", "/v1/acl/token/self", token: first).status, 403)
         expect(acl.send("POST", "/v1/acl/logout") == (403, "Permission denied: token wasn't created via login"))
@@ -155,10 +155,10 @@ struct ACLLoginEndpointTests {
         expectEqual(acl.send("GET", "/v1/acl/token/self", token: second).status, 403)
     }
 
-    @Test func deletedMethod_removesItsRulesAndTokens() {
+    @Test func deletedMethod_removesItsRulesAndTokens() throws {
         _ = makeMethod()
         _ = bind("service", "web")
-        let secret = JSONValue.reading(Array(login(claims()).text.utf8))?["SecretID"]?.text ?? ""
+        let secret = try require(JSONValue.reading(Array(login(claims()).text.utf8))?["SecretID"]?.text)
         expectEqual(acl.send("DELETE", "/v1/acl/auth-method/jwt").text, "true\n")
         expectEqual(acl.send("GET", "/v1/acl/binding-rules").text, "[]\n")
         expectEqual(acl.send("GET", "/v1/acl/token/self", token: secret).status, 403)
