@@ -44,7 +44,7 @@ public struct LiveTrait: TestTrait, SuiteTrait, TestScoping {
         performing function: @Sendable () async throws -> Void
     ) async throws {
         // On a slow machine, one of the long tests can compute for minutes.
-        IdleDetector.defaultLimit { $0 = .unlimited }
+        QuiescenceDetector.defaultLimit { $0 = .unlimited }
 
         try await withoutActuallyEscaping(function) { function in
             // Unstructured tasks don't inherit the executor, but the priority gets them ahead of the simulations.

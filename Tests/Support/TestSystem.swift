@@ -39,7 +39,8 @@ public enum TestSystem {
     #endif
 
     #if os(Linux) && arch(x86_64)
-    /// True unless the kernel or a security policy denies ptrace or seccomp. `Tests/EndToEnd/support/tracing.py` does the same.
+    /// True unless the kernel or a security policy denies ptrace or seccomp.
+    /// `Tests/EndToEnd/support/tracing.py` does the same.
     public static let permitsTracing: Bool = {
         typealias SystemCall = @convention(c) (Int, Int, Int, Int, Int) -> Int
         let systemCall = unsafeBitCast(dlsym(dlopen(nil, RTLD_NOW), "syscall"), to: SystemCall.self)

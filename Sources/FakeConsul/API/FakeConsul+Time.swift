@@ -119,7 +119,7 @@ extension FakeConsul {
         if !presence.isTestBlocking {
             await Task.detached {}.value
             await withCheckedContinuation { continuation in
-                IdleDetector.shared.mainActor.flush(on: loop) { continuation.resume() }
+                QuiescenceDetector.shared.mainActor.flush(on: loop) { continuation.resume() }
             }
         }
         if try await !advance(.idle, givingUpAfter: newClientTimeout) {

@@ -23,7 +23,7 @@ public actor FakeConsul {
     private let configuration: AgentConfiguration
     private(set) var isStopped = false
     /// True from the start of `simulate` to the end of its last run.
-    var isSimulating = false { didSet { IdleDetector.shared.countSimulations(isSimulating ? 1 : -1) } }
+    var isSimulating = false { didSet { QuiescenceDetector.shared.countSimulations(isSimulating ? 1 : -1) } }
     /// True once a run of `simulate` has started.
     private(set) var hasSimulated = false
     /// True if `stop` was called during `simulate`.

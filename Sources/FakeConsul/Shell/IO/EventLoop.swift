@@ -45,7 +45,7 @@ package final class EventLoop: @unchecked Sendable {
         /// How long an advance waits, in total, for the probes of slow services.
         var slowProbes = Duration.seconds(30)
         /// How long an advance waits for this process to become idle.
-        var busyProcess = IdleDetector.defaultLimit { $0 }
+        var busyProcess = QuiescenceDetector.defaultLimit { $0 }
         /// How long an advance waits for the rest of a request. Nagle's algorithm holds that back until the first part
         /// is acknowledged, which can take 200 ms.
         var partialRequest = Duration.milliseconds(250)

@@ -6,7 +6,7 @@ import FakeConsulLibC
 ///
 /// The kernel doesn't know which test a thread works for, so parallel tests wait for each other. One thread scans for
 /// all of them, and each idle moment lets all of their clocks take a step.
-package final class IdleDetector: Sendable {
+package final class QuiescenceDetector: Sendable {
     enum Outcome: Sendable {
         /// The process has been idle at some moment after this time, in microseconds of the monotonic clock.
         case idle(after: Int64)
@@ -43,7 +43,7 @@ package final class IdleDetector: Sendable {
         case delay, mainActor, pool
     }
 
-    static let shared = IdleDetector()
+    static let shared = QuiescenceDetector()
     /// The default of `EventLoop.Timeouts.busyProcess`. Our own tests raise it.
     package static let defaultLimit = Locked(Duration.seconds(60))
 
@@ -197,7 +197,7 @@ package final class IdleDetector: Sendable {
 
 private enum ProcessActivity: Equatable {
     /// All threads sleep. Those of the blocked executors do so in the middle of a job, so other jobs may wait for them.
-    case asleep(blocked: IdleDetector.Executors)
+    case asleep(blocked: QuiescenceDetector.Executors)
     case busy, unknown
 }
 
@@ -261,8 +261,8 @@ private final class ProcessObserver {
 
     private var hasPendingJobs: Bool { jobs { $0.pending > 0 } }
 
-    private var executorsWithJobs: IdleDetector.Executors {
-        let pool: IdleDetector.Executors = hasPendingJobs ? .pool : []
+    private var executorsWithJobs: QuiescenceDetector.Executors {
+        let pool: QuiescenceDetector.Executors = hasPendingJobs ? .pool : []
         return mainActor.isBehind ? pool.union(.main) : pool
     }
 
@@ -295,7 +295,7 @@ private final class ProcessObserver {
     /// The process is never idle then. `SpinningClient` prevents that for our own servers, but not for the test's.
     func isOnlySpinning(period: inout BusyPeriod) -> Bool {
         for _ in 0..<Self.spinSamples {
-            IdleDetector.pause(for: .microseconds(50))
+            QuiescenceDetector.pause(for: .microseconds(50))
             for socket in Platform.writableSocketsOfDispatch {
                 period.writableCounts[socket, default: 0] += 1
             }
@@ -338,17 +338,17 @@ private final class ProcessObserver {
     /// that was waiting in front of it.
     private func awaitSleep() -> Bool {
         (1...Self.maxAttempts).contains { attempt in
-            IdleDetector.pause(for: .microseconds(10 * (attempt - 1)))
+            QuiescenceDetector.pause(for: .microseconds(10 * (attempt - 1)))
             return scanner.scan() == .asleep
         }
     }
 
     /// Returns the executors that have not run their jobs when all threads sleep again; nil if threads stay busy.
-    private func awaitJobs(except blocked: IdleDetector.Executors) -> IdleDetector.Executors? {
+    private func awaitJobs(except blocked: QuiescenceDetector.Executors) -> QuiescenceDetector.Executors? {
         for attempt in 1...Self.maxAttempts {
             guard !executorsWithJobs.isSubset(of: blocked) else { return blocked }
 
-            IdleDetector.pause(for: .microseconds(10 * attempt))
+            QuiescenceDetector.pause(for: .microseconds(10 * attempt))
             if attempt > 3, scanner.scan() == .asleep {
                 return executorsWithJobs.union(blocked)
             }

@@ -76,7 +76,7 @@ final class ThreadScanner {
         _ = updateThreads(adding: ThreadStatus.ofNewDescendants)
         var awake = threads
         for _ in 0..<50 where !awake.isEmpty {
-            IdleDetector.pause(for: .microseconds(100))
+            QuiescenceDetector.pause(for: .microseconds(100))
             awake.removeAll { $0.status.isAsleep(hasRun: true) == true }
         }
         return awake.isEmpty

@@ -4,7 +4,7 @@
 ///
 /// May be used from any thread.
 package final class ClientPresence: Sendable {
-    private let state = Locked((hasClient: false, isClockTaken: false, blocked: IdleDetector.Executors()))
+    private let state = Locked((hasClient: false, isClockTaken: false, blocked: QuiescenceDetector.Executors()))
 
     /// True if the test has asked for an address or for the clock, or a client has sent a request or slept.
     var mayHaveClients: Bool { state { $0.hasClient || $0.isClockTaken } }
@@ -17,7 +17,7 @@ package final class ClientPresence: Sendable {
 
     /// The executors that can't run a job before the test's own call returns, so that waiting for them would never end.
     /// A client that has the clock needs the thread pool, though.
-    var executorsBlockedByTest: IdleDetector.Executors {
+    var executorsBlockedByTest: QuiescenceDetector.Executors {
         state { $0.isClockTaken ? $0.blocked.subtracting(.pool) : $0.blocked }
     }
 

@@ -2,7 +2,7 @@
 
 /// Decides when a host's clients have finished acting at the current virtual time, so that the clock may move.
 ///
-/// For clients in this process, the `IdleDetector` observes that. `RemoteClients` estimates it for the others.
+/// For clients in this process, the `QuiescenceDetector` observes that. `RemoteClients` estimates it for the others.
 final class IdleClientDetector {
     private struct OpenRequest {
         let record: JournalRecord
@@ -17,7 +17,7 @@ final class IdleClientDetector {
     /// Called when `checkIdle` may have another result than before, or with the reason why it never will.
     var onChange: (FakeConsulError?) -> Void = { _ in }
     /// Prints a note for the user. Tests replace it.
-    var printNote: (String) -> Void = IdleDetector.printNote
+    var printNote: (String) -> Void = QuiescenceDetector.printNote
     /// The server that has the clients' connections; nil until it has been created.
     weak var server: HTTPServer?
     var isAdvancing = false
@@ -238,15 +238,15 @@ final class IdleClientDetector {
 
     func stopWaiting() {
         waitNumber += 1
-        idleWait.take().map(IdleDetector.shared.cancel)
+        idleWait.take().map(QuiescenceDetector.shared.cancel)
         timer.take().map(loop.cancel)
     }
 
     /// Calls `completion` on another thread, once this process is idle. Returns the number of the wait.
     @discardableResult
-    func awaitIdleProcess(_ completion: @escaping @Sendable (IdleDetector.Outcome) -> Void) -> Int {
+    func awaitIdleProcess(_ completion: @escaping @Sendable (QuiescenceDetector.Outcome) -> Void) -> Int {
         let ignored = presence?.executorsBlockedByTest ?? []
-        return IdleDetector.shared.wait(limit: loop.timeouts.busyProcess, ignoring: ignored, completion)
+        return QuiescenceDetector.shared.wait(limit: loop.timeouts.busyProcess, ignoring: ignored, completion)
     }
 
     private func startIdleWait() {
@@ -256,7 +256,7 @@ final class IdleClientDetector {
         }
     }
 
-    private func endIdleWait(_ number: Int, _ outcome: IdleDetector.Outcome) {
+    private func endIdleWait(_ number: Int, _ outcome: QuiescenceDetector.Outcome) {
         guard number == waitNumber, idleWait != nil else { return }
 
         stopWaiting()

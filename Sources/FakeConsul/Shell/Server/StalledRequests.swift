@@ -39,7 +39,7 @@ final class StalledRequests {
         let ignored = clients.presence?.executorsBlockedByTest ?? []
         loop.schedule(after: loop.timeouts.stalledRequest) { [loop] in
             // The test may only be waiting for a thread that other tests occupy.
-            _ = IdleDetector.shared.wait(limit: loop.timeouts.busyProcess, ignoring: ignored) { _ in
+            _ = QuiescenceDetector.shared.wait(limit: loop.timeouts.busyProcess, ignoring: ignored) { _ in
                 loop.perform { (loop.core as? Host)?.stalledRequests.check(upTo: lastRequest, after: advanceCount) }
             }
         }

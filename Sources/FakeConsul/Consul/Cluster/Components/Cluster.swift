@@ -248,7 +248,7 @@ final class RandomStreams {
     /// The servers and retries of subscriptions.
     lazy var streams = root.fork("subscriptions")
     lazy var gossip = root.fork("messages")
-    /// The user events that are late, and the races of a restarted agent's join.
+    /// The races of a restarted agent's join.
     lazy var gossipRaces = root.fork("gossip races")
     /// The IDs of user events.
     lazy var events = root.fork("events")
