@@ -9,13 +9,14 @@ import Testing
 @testable import Scenarios
 
 struct ExamDocTests {
-    @Test func examDoc_describesEveryRule() throws {
+    @Test func examDoc_hasAnExampleAndAFix_forEveryRule() throws {
         let path = #filePath.replacing(
             "/Tests/ExamTests/ExamDocTests.swift",
             with: "/docs/reference/rules.md"
         )
         let page = try String(contentsOfFile: path, encoding: .utf8)
-        expectEqual(page.matches(of: /\n\| `([A-Za-z -]+)` \|/).map { String($0.1) }, ClientRule.all.map(\.name))
+        let section = /\n### `([A-Za-z -]+)`\n\n(?:.+\n)+\n- \*\*Example:\*\* .+\n- \*\*Fix:\*\* .+/
+        expectEqual(page.matches(of: section).map { String($0.1) }, ClientRule.all.map(\.name))
     }
 
     /// `docs/reference/exam.md` lists all test cases. With `UPDATE_DOCUMENTS=1` in the environment, this test

@@ -19,6 +19,12 @@ public struct ClientRule: Hashable, Sendable {
         return String(words[0]) + rest.joined()
     }
 
+    /// The name with hyphens, such as `no-back-off`, for file names and anchors.
+    package var slug: String { name.lowercased().replacing(" ", with: "-") }
+
+    /// The section of the documentation that has an example of a violation, and its fix.
+    package var documentation: String { "docs/reference/rules.md#" + slug }
+
     /// Returns the rules with these names. Throws if one is unknown, so that a typo doesn't go unnoticed.
     package static func named(_ names: [String], field: String) throws(FakeConsulError) -> Set<Self> {
         let known = all.map(\.name)
@@ -51,7 +57,7 @@ package struct RuleFinding: Hashable, Sendable {
     /// The key or the service that the finding is about; empty unless that is the same in every run.
     package var subject = ""
     /// The activity that the finding is about, if only the run without faults shows that it must go on.
-    var activity: ClientActivity?
+    package internal(set) var activity: ClientActivity?
     /// The time at which the behaviour became a violation; nil for the end of the run.
     package internal(set) var time: Instant?
     /// The journal's number of the request that shows the behaviour; nil if no single one does.

@@ -64,7 +64,7 @@ extension SimulationOutcome {
         guard let violation = violations.first(where: { .rule($0.rule) == kind }) else { return self }
 
         let rule = violation.rule
-        var lines = [violation.violationSummary, rule.reason, rule.advice]
+        var lines = [violation.violationSummary, rule.reason, rule.advice, "See " + rule.documentation]
         if let option = ruleOptions[rule] {
             lines.append("To accept this, set " + option)
         }
