@@ -307,10 +307,10 @@ extension Limitation {
     static let controlRuns = Limitation(
         "control runs",
         "Beside a command after `--`, or a Swift test's own code, a scenario can't be repeated without a step. A control "
-            + "run never leaves out a `given` block.",
+            + "run for pages never leaves out a `given` block.",
         .noticed(
             "A warning says that an expected page may have another cause. An expected page is inconclusive if the "
-                + "scenario has a `given` block, but no step"
+                + "scenario has a `given` block, but no step. With `rules = true`, a loop that falls silent is inconclusive"
         )
     )
     static let latePages = Limitation(
@@ -404,7 +404,7 @@ extension Limitation {
         ),
         Limitation(
             "timing of the cluster",
-            "Elections and failure detection follow a model, whose [timings differ a little](cluster-behaviour.md#timings-that-differ).",
+            "Elections and failure detection are simulated, and some [timings differ a little](cluster-behaviour.md#timings-that-differ).",
             .harmless("The report shows the measured times, and `-seeds` varies them as real clusters do")
         ),
         Limitation(

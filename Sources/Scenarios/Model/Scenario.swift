@@ -66,7 +66,9 @@ public struct Scenario: Sendable {
     package var prometheusInspector: (any PrometheusInspector)?
     /// The rise per second of each counter in the time before the scenario, by the name of its series.
     package var counterSlopes: [String: Double] = [:]
-    /// True if only its pages and its counters matter. See `ControlRuns`.
+    /// What its programs are still doing at the end of a run without faults; nil if there was no such run.
+    var activitiesWithoutFaults: Set<ClientActivity>?
+    /// True if only its pages, its counters and its programs' activities matter. See `ControlRuns`.
     var isControlRun = false
     /// True in `alerts test`, where all programs are part of a monitor. Its jobs are then its setup, and the steps wait
     /// for them.

@@ -197,7 +197,6 @@ final class ActionRunner {
             return done(nil)
         }
 
-        run.programs?.faultWillStart()
         if losesLogs(injection.fault) {
             forgetLogs()
         }

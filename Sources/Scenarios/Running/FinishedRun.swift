@@ -47,6 +47,8 @@ package struct FinishedRun: Sendable {
     let alerts: AlertSummary?
     /// See `AlertEvaluator.counterSlopes`. Only a control run has them.
     let counterSlopes: [String: Double]
+    /// Nil if the rules for clients were not checked.
+    let ruleResults: ProgramSet.RuleResults?
     /// Nil unless the run belongs to a row of `alerts test`.
     let monitorActivity: MonitorActivity?
     let requests: [RequestEvent]
@@ -85,6 +87,7 @@ package struct FinishedRun: Sendable {
         alerts =
             history.end > .zero ? run.alerts?.summary(countingFrom: start) ?? realAlerts.map(run.checkingHistory) : nil
         counterSlopes = run.scenario.isControlRun ? run.alerts?.counterSlopes ?? [:] : [:]
+        ruleResults = run.programs?.ruleResults
         warnings = run.warnings + (run.programs?.warnings ?? []) + run.coverageWarnings + (alerts?.assumptions ?? [])
         warnings += realAlerts?.unsimulatedAlerts.map(\.encounter.text) ?? []
         remarks = limitations.encounters.map(\.text) + [run.catalogConflict()].compactMap { $0 }

@@ -2,11 +2,13 @@
 
 import FakeConsul
 
-/// The pages and counters of a run without some steps. Times count from its start.
+/// The pages, counters and activities of a run without some steps. Times count from its start.
 struct ControlRun: Sendable {
     private(set) var pages: [(at: Duration, page: Page)] = []
     private(set) var end = Duration.zero
     private(set) var counterSlopes: [String: Double] = [:]
+    /// What the programs are doing at the end; nil if the run has had a fault, or has not reached its end.
+    private(set) var activitiesWithoutFaults: Set<ClientActivity>?
     /// The reason why it has not reached its end.
     private(set) var problem: String?
 
@@ -16,6 +18,9 @@ struct ControlRun: Sendable {
         end = run.history.end
         counterSlopes = run.counterSlopes
         problem = run.problem?.reason
+        if problem == nil, let results = run.ruleResults, !results.hasHadFaults {
+            activitiesWithoutFaults = results.activities
+        }
     }
 
     fileprivate init(of control: Scenario, _ perform: ControlRuns.Perform) {
@@ -50,6 +55,23 @@ final class ControlRuns: Sendable {
         return result(of: control, with: "\(seed)", perform).counterSlopes
     }
 
+    /// Returns what a run's programs go on doing without its faults; nil unless that can change `rules = true`.
+    func activities(withoutFaultsOf run: FinishedRun, performing perform: Perform) -> Set<ClientActivity>? {
+        let scenario = run.scenario
+        let faults = scenario.steps.indices.filter { scenario.steps[$0].action.isFault }
+        guard scenario.expectsClientRules, !faults.isEmpty || scenario.hasFaultInSetup, run.problem == nil,
+            let own = run.ruleResults
+        else { return nil }
+
+        let findings = own.findings.filter { !scenario.exceptedClientRules.contains($0.rule.name) }
+        guard !findings.contains(where: { $0.severity == .violation }) else { return nil }
+
+        var control = run.control(without: faults)
+        control.given.removeAll(where: \.action.isFault)
+        let activities = result(of: control, with: "\(run.seed)", perform).activitiesWithoutFaults
+        return findings.isEmpty && activities?.isSubset(of: own.activities) == true ? nil : activities
+    }
+
     /// Removes the pages that also come without their steps from a run's history.
     ///
     /// - Parameter healthy: the same run without any step, if it is known. It saves a control run if it is long enough.
@@ -58,7 +80,9 @@ final class ControlRuns: Sendable {
             if let healthy, steps == run.scenario.stepsWithEffect, healthy.end >= run.history.end {
                 return healthy
             }
-            return result(of: run.control(without: steps), with: run.faults.schedule.assignment, perform)
+            var control = run.control(without: steps)
+            control.expectations = [Expect(never: "pages > 0")]
+            return result(of: control, with: run.faults.schedule.assignment, perform)
         }
 
         for index in run.resolved.expectations.indices {
@@ -194,7 +218,6 @@ extension FinishedRun {
     /// Returns the scenario without some steps. It has the same end as this run, and the other steps the same times.
     fileprivate func control(without omitted: [Int]) -> Scenario {
         var control = scenario.control(for: history.end)
-        control.expectations = [Expect(never: "pages > 0")]
         let healed = scenario.steps.compactMap(\.action.healedStep)
         for index in control.steps.indices {
             guard !omitted.contains(index), let start = history.steps[index].starts.first else {

@@ -27,6 +27,9 @@ extension ScenarioRun {
         zip(scenario.expectations, checks).map { Check(name: $0.text, verdict: $1.verdict) }
     }
 
+    /// The verdicts of the expectations, in their order.
+    package var expectationVerdicts: [Verdict] { checks.map(\.verdict) }
+
     var allChecks: [Check] { expectationChecks + otherChecks }
 
     /// The rules whose violations have failed `rules = true`.

@@ -60,16 +60,23 @@ package final class ScenarioRunner: Sendable {
         _ settings: RunSettings,
         healthy: ControlRun? = nil
     ) throws(FakeConsulError) -> FinishedRun {
-        let scenario = try withRules(scenario, settings)
-        var run = try runOnce(scenario, settings)
-        controls.subtractPages(from: &run, healthy: healthy) { control throws(FakeConsulError) in
-            try runOnce(control, settings)
+        let perform: ControlRuns.Perform = { [self] scenario throws(FakeConsulError) in
+            try runOnce(scenario, settings)
         }
+
+        var scenario = try withAlertRules(scenario, settings)
+        var run = try perform(scenario)
+        // The rules use that knowledge during a run, but only a first run tells the control run's times.
+        if let activities = controls.activities(withoutFaultsOf: run, performing: perform) {
+            scenario.activitiesWithoutFaults = activities
+            run = try perform(scenario)
+        }
+        controls.subtractPages(from: &run, healthy: healthy, performing: perform)
         return run
     }
 
     /// Returns a scenario with its alert rules, and with the slopes of the counters that those read.
-    package func withRules(_ scenario: Scenario, _ settings: RunSettings) throws(FakeConsulError) -> Scenario {
+    package func withAlertRules(_ scenario: Scenario, _ settings: RunSettings) throws(FakeConsulError) -> Scenario {
         var scenario = try Result { try loadAlertRules(scenario) }.mapError(Self.error).get()
         scenario.counterSlopes = controls.counterSlopes(of: scenario, seed: settings.schedule.seed) {
             control throws(FakeConsulError) in try runOnce(control, RunSettings(seed: settings.schedule.seed))

@@ -410,7 +410,7 @@ struct ScenarioCommand: Sendable {
     ) throws -> ScenarioRun {
         let whole = scenario.adding(command: command)
         try whole.checkOutsideCallsInRealTime()
-        let withRules = try runner.withRules(scenario, settings)
+        let withAlertRules = try runner.withAlertRules(scenario, settings)
 
         var arguments = ["-dev", "-http-port=0", "-sim-seed=\(settings.schedule.seed)", "-hcl=" + scenario.settings]
         for (name, value) in whole.simulationSettings.members {
@@ -427,7 +427,7 @@ struct ScenarioCommand: Sendable {
         run.hasTimeLimit = true
         run.keepsOutput = call.values["report"] != nil
         do {
-            try run.run(withRules, settings)
+            try run.run(withAlertRules, settings)
         } catch {
             try run.scenarioRun.map(onError)
             throw error

@@ -68,8 +68,6 @@ package final class RuleChecker {
     /// The agents that have got a request of a client.
     private var usedAgents: Set<Int> = []
     private lazy var datacenters = cluster.serverAgents.map(\.identity.datacenter).unique
-    /// The activities that were in progress right before a fault. See `expectCurrentActivities`.
-    private var lastingActivities: Set<ClientActivity> = []
     private var lastOutage: Instant
     private(set) var recoveryStart: Instant?
 
@@ -262,13 +260,6 @@ package final class RuleChecker {
         self.maxAwaitedWait = maxAwaitedWait
     }
 
-    /// Expects processes to go on with what they are doing now. It takes the place of a run without faults, for
-    /// processes that are meant to run for ever.
-    package func expectCurrentActivities(of processes: [String]) {
-        let names = [""] + processes.map { client(ofProcess: $0).name }
-        lastingActivities.formUnion(activities.filter { names.contains($0.client) })
-    }
-
     /// Ends the obligations of the clients that are no declared processes, because their code has exited.
     package func stopOtherClients() {
         for client in clients where !client.isProcess {
@@ -278,8 +269,7 @@ package final class RuleChecker {
 
     /// Returns true if an activity outlasts the test without faults; nil if that is unknown.
     func isOngoing(_ activity: ClientActivity) -> Bool? {
-        let isKnown = activity == options.reproducedActivity || lastingActivities.contains(activity)
-        return isKnown ? true : options.activitiesWithoutFaults?.contains(activity)
+        activity == options.reproducedActivity ? true : options.activitiesWithoutFaults?.contains(activity)
     }
 
     /// Returns false for something that has begun in the second half of a test, and so may be only one of its steps.

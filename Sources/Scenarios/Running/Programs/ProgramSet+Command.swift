@@ -40,7 +40,7 @@ extension ProgramSet {
     func commandExited(with status: Int32) {
         run.begin()
         record(status == 0 ? .gone : .down, of: replicas.count - 1)
-        rules?.stopOtherClients()
+        clientRules?.stopOtherClients()
         if Self.stopStatuses.contains(status) {
             run.recordDoubt(
                 "the exit status",

@@ -9,21 +9,35 @@ extension ProgramSet {
         let findings: [RuleFinding]
         /// See `RuleChecker.endRecovery`.
         let undecided: [(rule: ClientRule, problem: String, deadline: Instant)]
+        /// The silences that only a run without faults could judge.
+        let unexplainedSilences: [RuleFinding]
+        /// See `RuleChecker.hasHadFaults`.
+        let hasHadFaults: Bool
+        /// See `RuleChecker.activities`.
+        let activities: Set<ClientActivity>
         /// See `RuleChecker.slowestWait`.
         let slowestWait: (start: Instant, time: Duration, request: String, hasGivenUp: Bool)?
     }
 
     /// Takes the findings of the rules. Call it at the scenario's end.
     func endClientRules() {
-        guard let rules, ruleResults == nil else { return }
+        guard let rules = clientRules, ruleResults == nil else { return }
 
-        let undecided = expectsClientRules ? rules.endRecovery() : []
+        let undecided = scenario.expectsClientRules ? rules.endRecovery() : []
         var seen: Set<String> = []
-        let findings = rules.findings().filter { finding in
+        let all = rules.findings()
+        let findings = all.filter { finding in
             let detail = finding.rule == .lacksAPermission ? finding.message : finding.severity.rawValue
             return seen.insert(finding.rule.name + detail).inserted
         }
-        ruleResults = RuleResults(findings: findings, undecided: undecided, slowestWait: rules.slowestWait)
+        ruleResults = RuleResults(
+            findings: findings,
+            undecided: undecided,
+            unexplainedSilences: all.filter { $0.severity == .warning && $0.activity != nil },
+            hasHadFaults: rules.hasHadFaults,
+            activities: rules.activities,
+            slowestWait: rules.slowestWait
+        )
     }
 
     /// The first violation fails the expectation. Each further rule gets a failure of its own.
@@ -35,14 +49,19 @@ extension ProgramSet {
         let violations = results.findings.filter { $0.severity == .violation && !exceptions.contains($0.rule.name) }
         for violation in violations.dropFirst() {
             let what = violation.rule.violationTitle
-            run.recordViolation(what, violation.message, at: time(of: violation), dependingOn: .programs)
+            run.recordViolation(
+                what,
+                violation.message + violation.reference,
+                at: time(of: violation),
+                dependingOn: .programs
+            )
         }
 
         let undecided = results.undecided.filter { !exceptions.contains($0.rule.name) }.max {
             $0.deadline < $1.deadline
         }
         let verdict = Verdict(
-            violation: violations.first?.violationSummary,
+            violation: violations.first.map { $0.violationSummary + $0.reference },
             gaps: undecided.map { [run.ending.undecided($0.problem, until: $0.deadline - run.startedAt)] } ?? [],
             evidence: Verdict.Evidence(testbed.journal.exposure.requests, "request"),
             otherwise: Self.noRequest
@@ -53,6 +72,14 @@ extension ProgramSet {
         if testbed.journal.mayLackRefusals, !exceptions.contains(ClientRule.noBackOff.name) {
             let advice = #"a real port can't count the connections that it refuses: add without = ["no back-off"]"#
             outcome.gaps.insert(Gap(.pass, LimitationEncounter(.uncountedRequests, advice)), at: 0)
+        }
+        if results.hasHadFaults,
+            let silence = results.unexplainedSilences.first(where: { !exceptions.contains($0.rule.name) })
+        {
+            let text =
+                "\(silence.message), and no run without faults shows whether it would have gone on: inject each fault "
+                + "with a step, and run the file without a command"
+            outcome.gaps.append(Gap(.pass, LimitationEncounter(.controlRuns, text)))
         }
         return outcome
     }
@@ -103,15 +130,13 @@ extension ProgramSet {
     }
 
     private var ruleWarnings: [String] {
-        let exceptions = run.scenario.expectations.flatMap { expectation -> [String] in
-            if case .clientRules(let names) = expectation.assertion { names } else { [] }
-        }
+        let exceptions = run.scenario.exceptedClientRules
         let warnings: [String] = findings.filter { !exceptions.contains($0.rule.name) }.compactMap { finding in
             let rule = "the rule " + GoQuote.quote(finding.rule.name)
             let time = finding.time.map { " (at \(tenths($0 - run.startedAt)))" } ?? ""
             return switch finding.severity {
-            case .violation: expectsClientRules ? nil : finding.violationSummary + time
-            case .warning: "\(rule): \(finding.message)\(time)"
+            case .violation: scenario.expectsClientRules ? nil : finding.violationSummary + time + finding.reference
+            case .warning: "\(rule): \(finding.message)\(time)" + finding.reference
             case .notChecked: "\(rule) was not checked: \(finding.message)"
             }
         }
@@ -120,7 +145,7 @@ extension ProgramSet {
 
     /// Describes a request that shows no timeout, although its fault was too short to violate the rule.
     private var longWait: String? {
-        guard expectsClientRules, let wait = ruleResults?.slowestWait, !wait.hasGivenUp,
+        guard scenario.expectsClientRules, let wait = ruleResults?.slowestWait, !wait.hasGivenUp,
             wait.time > ClientRule.usualTimeout,
             !findings.contains(where: { $0.rule == .noTimeout })
         else { return nil }
@@ -174,6 +199,24 @@ extension ProgramSet {
             )
         }
     }
+}
+
+extension Scenario {
+    var expectsClientRules: Bool {
+        expectations.contains { if case .clientRules = $0.assertion { true } else { false } }
+    }
+
+    /// The names of the rules that its programs may violate.
+    var exceptedClientRules: [String] {
+        expectations.flatMap { expectation -> [String] in
+            if case .clientRules(let names) = expectation.assertion { names } else { [] }
+        }
+    }
+}
+
+extension RuleFinding {
+    /// The end of each message about it.
+    fileprivate var reference: String { "; see " + rule.documentation }
 }
 
 extension ClientRule {

@@ -19,7 +19,7 @@ final class ProgramSet {
     private(set) var probes: [ProbeRunner] = []
     /// Printing takes no virtual time, so each line gets a nanosecond to keep its place in the order.
     private var lastLineTime: Instant
-    private(set) var rules: RuleChecker?
+    private(set) var clientRules: RuleChecker?
     /// What the rules have found by the scenario's end; nil until then.
     var ruleResults: RuleResults?
     /// The states of each replica's process.
@@ -59,8 +59,6 @@ final class ProgramSet {
     private static let firstRequestTimeout = Duration.seconds(5)
     /// A replica that has run for this long is ready in any case. A standby may never pass its checks.
     private static let maxReadinessWait = Duration.seconds(30)
-    /// A program may exit a few times until another one is up.
-    private static let maxStarts = 15
     /// The time within which a daemon leaves the process that has started it.
     private static let maxDetachTime = Duration.seconds(5)
 
@@ -68,9 +66,6 @@ final class ProgramSet {
     var isVirtual: Bool { network != nil }
     /// A delay of up to a second, so that each seed's steps meet the programs' timers in another phase.
     var phaseShift: Duration { .milliseconds((testbed.seed &- 1) &* 618 % 1_000) }
-    var expectsClientRules: Bool {
-        scenario.expectations.contains { if case .clientRules = $0.assertion { true } else { false } }
-    }
     var network: ClientNetwork? { (testbed as? EmbeddedTestbed)?.socketNetwork }
     var scenario: Scenario { run.scenario }
     /// The variables of the scenario's own commands, and of the agents' scripts.
@@ -230,10 +225,11 @@ final class ProgramSet {
     /// Starts the programs and their probes, and continues when all are ready.
     func start(then resume: @escaping () -> Void) {
         // The file says which exits are acceptable. A test suite alone may well break the rules on purpose.
-        if scenario.declaresPrograms || expectsClientRules {
-            rules = testbed.checkRules(
+        if scenario.declaresPrograms || scenario.expectsClientRules {
+            clientRules = testbed.checkRules(
                 .init(disabledRules: [.exits, .neverStarts], hasConstantLoad: true, acceptsLongTimeouts: true)
             )
+            scenario.activitiesWithoutFaults.map { clientRules?.expect($0, maxAwaitedWait: .zero) }
         }
         foreignServices = replicas.map { testbed.state.localServices(of: $0.agent).map(\.id) }
         probes.forEach { $0.start() }
@@ -370,12 +366,6 @@ final class ProgramSet {
         return unfinished.map { "the job \($1.name) has not finished" }
     }
 
-    /// Tells the rules that the programs are meant to go on with what they are doing, whatever a fault does next.
-    func faultWillStart() {
-        guard let rules, !rules.hasActiveFaults else { return }
-        rules.expectCurrentActivities(of: programs.indices.filter { !programs[$0].isJob }.map { replicas[$0].name })
-    }
-
     /// The limitations that the programs have met so far.
     var encounters: [LimitationEncounter] {
         let ofAddresses = replicas.compactMap { replica in
@@ -451,47 +441,62 @@ final class ProgramSet {
         }
         guard program.arguments == nil else { return commandExited(with: exit.status) }
 
-        if replica.hasLeftChildren, !isVirtual, !wasTerminated || replica.isStoppingAfterSignal {
-            let text =
-                "the first process of \(replica.name) exited before its children, which were killed: keep the program in the foreground, or use virtual time"
-            if !program.isJob, replica.isStoppingAfterSignal || exit.status == 0 {
-                record(.processesInRealTime, text, at: testbed.now)
-            } else {
-                run.warn(text)
-            }
-        } else if replica.hasLeftChildren, !replica.isStoppingAfterSignal {
-            let wasSignaled = wasTerminated || !replica.recentSignals.isEmpty
-            let advice = wasSignaled ? "start the last command with exec" : "keep the program in the foreground"
-            run.warn("the first process of \(replica.name) exited before its children, which were killed: \(advice)")
+        if replica.hasLeftChildren {
+            reportKilledChildren(of: index, afterStatus: exit.status, wasTerminated: wasTerminated)
         }
 
         // A monitor's warm-up is part of its start.
         let isStarting = !run.hasBegun || scenario.isOutageTest && run.timeline.steps.isEmpty && !run.hasEnded
-        let isInCrashLoop = isStarting && !run.timeline.hasActiveFaults && replica.quickExits >= Self.maxStarts
-        let couldNotStart = ShellCommand.launchFailures.contains(exit.status) || isInCrashLoop && exit.status != 0
-        let isRestarted = program.restart.policy.restarts(afterStatus: Int(exit.status)) && !couldNotStart
-        // After a signal, nothing would start a job again.
-        let isExcused = wasTerminated && !(program.isJob && replica.isStoppingAfterSignal)
-        guard !isExcused, !isRestarted, !program.isJob || exit.status != 0 else { return }
+        let kind = ProgramExit(
+            status: exit.status,
+            phase: isStarting ? .starting : run.hasEnded ? .ended : .running,
+            isJob: program.isJob,
+            restarts: program.restart.policy.restarts(afterStatus: Int(exit.status)),
+            wasTerminated: wasTerminated,
+            isAfterSignal: replica.isStoppingAfterSignal,
+            quickExits: replica.quickExits,
+            isDuringFault: run.timeline.hasActiveFaults
+        ).kind
 
-        let ofDaemons = isVirtual ? "" : ". If it is a daemon, keep it in the foreground in real time"
-        let advice =
-            switch exit.status {
-            case 0: "; if it ends by itself, set job = true" + ofDaemons
-            case 126: "; make it executable"
-            case 127: "; install it, or give its path relative to the scenario's folder"
-            default: ""
-            }
-        if isStarting, couldNotStart || !run.timeline.hasActiveFaults && !program.isJob {
+        let behavior = exit.summary + advice(afterStatus: exit.status)
+        switch kind {
+        case .expected:
+            break
+        case .failedStart:
             let location = scenario.location(of: program, field: "command")
-            return run.abort(because: "\(location)\(replica.name) could not start: it \(exit.summary)\(advice)")
+            run.abort(because: "\(location)\(replica.name) could not start: it \(behavior)")
+        case .unexpected:
+            let details = "\(replica.name) \(behavior)"
+            run.recordViolation("unexpected exit of \(program.name)", details, dependingOn: .programs)
+            if !run.hasBegun, program.isJob {
+                run.abort(because: "the job \(replica.name) has failed before the scenario began")
+            }
         }
-        guard program.isJob || !run.hasEnded else { return }
+    }
 
-        let details = "\(replica.name) \(exit.summary)\(advice)"
-        run.recordViolation("unexpected exit of \(program.name)", details, dependingOn: .programs)
-        if !run.hasBegun, program.isJob {
-            run.abort(because: "the job \(replica.name) has failed before the scenario began")
+    private func advice(afterStatus status: Int32) -> String {
+        let ofDaemons = isVirtual ? "" : ". If it is a daemon, keep it in the foreground in real time"
+        return switch status {
+        case 0: "; if it ends by itself, set job = true" + ofDaemons
+        case 126: "; make it executable"
+        case 127: "; install it, or give its path relative to the scenario's folder"
+        default: ""
+        }
+    }
+
+    private func reportKilledChildren(of index: Int, afterStatus status: Int32, wasTerminated: Bool) {
+        let replica = replicas[index]
+        let event = "the first process of \(replica.name) exited before its children, which were killed: "
+        if !isVirtual, !wasTerminated || replica.isStoppingAfterSignal {
+            let text = event + "keep the program in the foreground, or use virtual time"
+            if !programs[index].isJob, replica.isStoppingAfterSignal || status == 0 {
+                record(.processesInRealTime, text, at: testbed.now)
+            } else {
+                run.warn(text)
+            }
+        } else if !replica.isStoppingAfterSignal {
+            let wasSignaled = wasTerminated || !replica.recentSignals.isEmpty
+            run.warn(event + (wasSignaled ? "start the last command with exec" : "keep the program in the foreground"))
         }
     }
 

@@ -38,6 +38,22 @@ struct ScenarioCommandTests {
         expectEqual(result.verdict.name, verdict, "\(result)")
     }
 
+    @Test func loopThatFallsSilent_isInconclusive_becauseThereIsNoControlRun() throws {
+        let text = #"duration = "8m"  step { at = "20s"  fail = "no-leader"  for = "10s" } expect { rules = true }"#
+        let command = try ScriptedCommand(in: Scenario(parsing: text))
+        var request = try require(Request(method: "GET", target: "/v1/kv/a", headers: [], body: []))
+        request.remoteAddress = "127.0.0.1:50000"
+        for _ in 0..<12 {
+            command.simulation.advance(by: .seconds(2))
+            command.testbed.driver.send(request, to: 0) { _, _ in }
+        }
+        command.simulation.advance(by: .seconds(480))
+
+        let result = try command.finish(with: 0)
+        expectEqual(result.verdict.name, "inconclusive", "\(result)")
+        expect(result.verdict.reason, contains: "no run without faults shows whether it would have gone on")
+    }
+
     @Test func command_isInconclusive_ifItOutlastsTheConvergenceTimeout() throws {
         let result = try start(Self.blip).finish(with: nil)
         expectEqual(result.verdict.name, "inconclusive")
