@@ -107,8 +107,15 @@ final class CallObserver {
         }
     }
 
-    private func record(_ rule: ClientRule, _ time: Duration, isNever: Bool, _ behavior: String) {
-        isNever ? run.report(rule, .violation, "the program " + behavior) : run.measure(rule, time, behavior)
+    private func record(
+        _ rule: ClientRule,
+        _ time: Duration,
+        isNever: Bool,
+        _ behavior: String,
+        by call: JournalEntry? = nil
+    ) {
+        guard isNever else { return run.measure(rule, time, behavior, by: call) }
+        run.report(rule, .violation, "the program " + behavior, by: call)
     }
 
     /// Returns the time that the program has to react before it violates a rule.
@@ -119,7 +126,7 @@ final class CallObserver {
     private func requireCalls(to service: ProgramUsage.Service, after start: Instant, for rule: ClientRule) {
         if let pause = service.longestPause {
             let end = start + pause.roundedDown(to: .seconds(1)) * 2 + .seconds(30)
-            run.require(.calls(service.source.name, atLeast: 1, from: start, to: end), for: rule)
+            run.require(.calls([service.source.name], atLeast: 1, from: start, to: end), for: rule)
         }
     }
 
@@ -130,7 +137,8 @@ final class CallObserver {
             if let unused = service.instances.first(where: { $0 != connections[0].agent }) {
                 let start = connections[0].at
                 let end = start + (now - start) * service.instances.count
-                run.require(.calls(unused, atLeast: 1, from: start, to: end), for: .callsOneInstance)
+                let both = [connections[0].agent, unused].sorted()
+                run.require(.calls(both, atLeast: 1, from: start, to: end), for: .callsOneInstance)
             }
             run.report(
                 .callsOneInstance,
@@ -193,7 +201,7 @@ final class CallObserver {
         let time = (first.map { later[$0].at } ?? now) - end
         let behavior = "doesn't call \(period.instance) for \(time.roughText) after it has recovered"
         let deadline = end + limit(of: .forgetsReturnedInstances)
-        run.require(.calls(period.instance, atLeast: 1, from: end, to: deadline), for: .forgetsReturnedInstances)
+        run.require(.calls([period.instance], atLeast: 1, from: end, to: deadline), for: .forgetsReturnedInstances)
         record(.forgetsReturnedInstances, time, isNever: first == nil && time >= run.reactionTimeout, behavior)
     }
 
@@ -202,24 +210,25 @@ final class CallObserver {
         to service: ProgramUsage.Service,
         during window: ClosedRange<Instant>
     ) {
-        let waits = calls.map { call -> (time: Duration, hasGivenUp: Bool) in
+        let waits = calls.map { call -> (call: JournalEntry, time: Duration, hasGivenUp: Bool) in
             // A machine without power never learns that the program has closed the connection.
             let end = call.endedAt ?? now
             let hasTimedOut = call.hasFailed && call.status == nil && end < window.upperBound - .seconds(1)
-            return (end - call.at, call.wakeReason == .hangUp || hasTimedOut)
+            return (call, end - call.at, call.wakeReason == .hangUp || hasTimedOut)
         }
-        guard let (time, hasGivenUp) = waits.max(by: { $0.time < $1.time }), time > .seconds(1) else { return }
+        guard let (call, time, hasGivenUp) = waits.max(by: { $0.time < $1.time }), time > .seconds(1) else { return }
 
         if !hasGivenUp, !run.usage.isVirtual, time > .seconds(30) {
             run.report(.waitsForSilentInstance, .notChecked, ExamRun.lackOfTime)
         }
-        let behavior = "\(hasGivenUp ? "gives up" : "still waits") after \(time.roughText) on a call to an instance"
+        let behavior = "\(hasGivenUp ? "gives up" : "still waits") after \(time.roughText) on a call to \(call.agent)"
         requireCalls(
             to: service,
             after: window.lowerBound + limit(of: .waitsForSilentInstance),
             for: .waitsForSilentInstance
         )
-        record(.waitsForSilentInstance, time, isNever: !hasGivenUp && time > replicas.log.rules.retryTime, behavior)
+        let isNever = !hasGivenUp && time > replicas.log.rules.retryTime
+        record(.waitsForSilentInstance, time, isNever: isNever, behavior, by: call)
     }
 
     /// A retry looks the same as the program's next regular call. It counts as a retry if the delay differs from that
@@ -261,7 +270,7 @@ final class CallObserver {
         if refused.count >= 5, share <= 0.9, Double(unretried) > Double(refused.count) * 0.6 {
             let count = Int(expected * (1 + share) / 2)
             run.require(
-                .calls(service.source.name, atLeast: count, from: window.lowerBound, to: window.upperBound),
+                .calls([service.source.name], atLeast: count, from: window.lowerBound, to: window.upperBound),
                 for: .triesNoOtherInstance
             )
             let message = "the program does not retry \(unretried) of \(counted(refused.count, "failed call")), "

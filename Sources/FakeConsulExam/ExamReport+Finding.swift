@@ -3,8 +3,13 @@
 import FakeConsul
 
 extension ExamReport {
-    /// The worst result of one rule.
+    /// The worst result of one rule. Its violations are two findings if both the data and an outage cause some.
     struct Finding: Sendable {
+        struct ID: Hashable {
+            let rule: ClientRule
+            let testCases: [String]
+        }
+
         let rule: ClientRule
         let severity: RuleFinding.Severity
         let message: String
@@ -30,6 +35,17 @@ extension ExamReport {
             .ignoresHealthChecks: [.callsDeadInstances],
             .failsInDeployments: [.callsDeadInstances, .stopsCalling],
         ]
+
+        var id: ID { ID(rule: rule, testCases: testCases) }
+
+        /// The consequences in production, and the fix. Those of the rule `exits` assume an outage.
+        var explanation: (reason: String, advice: String) {
+            guard rule == .exits, cause?.isInData == true else { return (rule.reason, rule.advice) }
+            return (
+                "A single unusual entry in Consul stops all replicas of the program, and a restart doesn't help.",
+                "Accept every valid entry, or skip the entries that the program can't use."
+            )
+        }
 
         /// Lower is worse. Broken locks and lost data come first, and then the bugs that need no fault.
         var rank: Int {
@@ -63,13 +79,13 @@ extension ExamReport {
         static func mergingSymptoms(in findings: [Self]) -> [Self] {
             var merged = findings
             for (rule, candidates) in knownSymptoms {
-                guard let index = merged.firstIndex(where: { $0.rule == rule && $0.severity == .violation }) else {
-                    continue
+                for bug in merged where bug.rule == rule && bug.severity == .violation {
+                    let found = merged.filter { candidates.contains($0.rule) && bug.explains($0) }
+                    merged.removeAll { found.map(\.id).contains($0.id) }
+                    if let index = merged.firstIndex(where: { $0.id == bug.id }) {
+                        merged[index].symptoms = (bug.symptoms + found.flatMap { [$0.rule] + $0.symptoms }).unique
+                    }
                 }
-
-                let found = merged.filter { candidates.contains($0.rule) && merged[index].explains($0) }
-                merged[index].symptoms += found.flatMap { [$0.rule] + $0.symptoms }
-                merged.removeAll { found.map(\.rule).contains($0.rule) }
             }
             return merged
         }

@@ -31,8 +31,9 @@ extension ExamReport: CustomStringConvertible {
             add("\(label): \(finding.rule.name) (\(finding.testCases.joined(separator: ", ")))")
             add(finding.sentence, after: "  ")
             if finding.severity != .notChecked {
-                add(finding.rule.reason, after: "  ")
-                add(finding.rule.advice, after: "  ")
+                add(finding.explanation.reason, after: "  ")
+                add(finding.explanation.advice, after: "  ")
+                lines.append("  See " + finding.rule.documentation)
             }
             if !finding.symptoms.isEmpty {
                 add("It also violates: " + finding.symptoms.map(\.name).joined(separator: ", "), after: "  ")
@@ -49,10 +50,7 @@ extension ExamReport: CustomStringConvertible {
         let lists = [
             ("Learned from the state", calibration.model.learned.unique),
             ("Read, but not shown in the state", calibration.model.notShown),
-            (
-                "Measurements (to make one fail, add -limit RULE=DURATION)",
-                measurements.map { "\($0.rule.name): \($0.message)" }
-            ),
+            ("Measurements, which violate no rule", measurements.flatMap { [$0.sentence, "  " + $0.advice] }),
             ("The program's output", output),
         ]
         for (title, items) in lists where !items.isEmpty {
@@ -65,9 +63,9 @@ extension ExamReport: CustomStringConvertible {
             add(entry.message, after: "\(pad(entry.name, to: width))  \(entry.verdict?.label ?? "")  ")
         }
 
-        let skipped = testCases.filter { $0.verdict == nil && !$0.hasMissed }
+        let skipped = testCases.filter { $0.verdict == nil && !$0.hasMissed && $0.uncheckedRule == nil }
         let explainsSkips = Set(skipped.map(\.message)).count <= Self.maxSkipReasons
-        let others = testCases.filter { !isDecided($0) && ($0.verdict != nil || $0.hasMissed || explainsSkips) }
+        let others = testCases.filter { !isDecided($0) && (explainsSkips || !skipped.map(\.name).contains($0.name)) }
         for (reason, group) in Dictionary(grouping: others, by: \.message).sorted(by: { $0.key < $1.key }) {
             add("\(group[0].verdict?.label ?? "Skipped") \(group.map(\.name).joined(separator: ", ")): \(reason)")
             lines += group.compactMap(\.inconclusiveRun).prefix(1).map { "  Repeat it with: " + $0 }
@@ -89,7 +87,7 @@ extension ExamReport: CustomStringConvertible {
 
         lines += scenarios.isEmpty ? [] : ["", "Scenarios that fail until their bug is fixed:"]
         for bug in bugs {
-            switch scenarios[bug.rule] {
+            switch scenarios[bug.id] {
             case .saved(_, let command)?: lines.append("  " + command)
             case .notSaved(let reason)?: add("None for \"\(bug.rule.name)\", because \(reason).", after: "  ")
             case nil: break
@@ -121,7 +119,15 @@ extension ExamReport: CustomStringConvertible {
             let details = testCase.findings.filter { $0.severity != .notChecked }
                 .map { finding in
                     let cause = testCase.causes[finding.rule].map { $0.lines + [$0.command] } ?? []
-                    let lines = ["\(finding.rule.name): \(finding.message)", finding.rule.reason, finding.rule.advice]
+                    let (reason, advice) = Finding(
+                        rule: finding.rule,
+                        severity: finding.severity,
+                        message: finding.message,
+                        testCases: [testCase.name],
+                        cause: testCase.causes[finding.rule]
+                    ).explanation
+                    let reference = "See " + finding.rule.documentation
+                    let lines = ["\(finding.rule.name): \(finding.message)", reason, advice, reference]
                     return (lines + cause).joined(separator: "\n")
                 }
             var check = JUnit.Check(
@@ -174,13 +180,14 @@ extension ExamReport: CustomStringConvertible {
                 "rule": .string(finding.rule.name),
                 "severity": .string(finding.severity.rawValue),
                 "message": .string(finding.message),
-                "reason": .string(finding.rule.reason),
-                "advice": .string(finding.rule.advice),
+                "reason": .string(finding.explanation.reason),
+                "advice": .string(finding.explanation.advice),
+                "documentation": .string(finding.rule.documentation),
                 "symptoms": .array(finding.symptoms.map { .string($0.name) }),
                 "test_cases": .array(finding.testCases.map { .string($0) }),
                 "cause": .array(finding.cause?.lines.map(JSONValue.string) ?? []),
                 "command": finding.cause.map { JSONValue.string($0.command) } ?? .null,
-                "scenario": scenarios[finding.rule]?.json ?? .null,
+                "scenario": scenarios[finding.id]?.json ?? .null,
             ]
         }
 
@@ -197,7 +204,10 @@ extension ExamReport: CustomStringConvertible {
             "not_shown": .array(calibration.model.notShown.map(JSONValue.string)),
             "measurements": .array(
                 measurements.map {
-                    ["rule": .string($0.rule.name), "seconds": .seconds($0.time), "message": .string($0.message)]
+                    [
+                        "rule": .string($0.rule.name), "seconds": .seconds($0.time), "message": .string($0.message),
+                        "advice": .string($0.advice),
+                    ]
                 }
             ),
             "output": .array(output.map(JSONValue.string)),

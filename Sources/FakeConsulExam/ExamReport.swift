@@ -44,6 +44,11 @@ package struct ExamReport: Sendable {
             verdict == nil && hasRun && !evidence.isPass && !isImpossible
         }
 
+        /// The only rule that its test case is about, if the run could not check that.
+        var uncheckedRule: ClientRule? {
+            findings.first { $0.severity == .notChecked && $0.rule == TestCase.named(name)?.rule }?.rule
+        }
+
         private var isImpossible: Bool {
             steps.contains { $0.delivery == .impossible } && !steps.contains { $0.delivery == .notReceived }
         }
@@ -82,6 +87,9 @@ package struct ExamReport: Sendable {
                 lack.map(Verdict.inconclusive) ?? outcome.evidence,
                 gap: outcome.gaps.isEmpty ? nil : outcome.gaps.unique.joined(separator: "; ")
             )
+            if evidence.isPass, let rule = uncheckedRule {
+                skipReason = "its rule \(GoQuote.quote(rule.name)) was not checked"
+            }
         }
 
         /// Replaces the first example of a violation with the shrunk one, whose message can differ.
@@ -134,6 +142,16 @@ package struct ExamReport: Sendable {
 
         /// The shell command that reproduces the run.
         var command: String { schedule.assignment + " " + examCommand }
+
+        /// True if Consul and the instances are healthy, so that only the data can explain the violation.
+        var isInData: Bool {
+            let faults = schedule.faults?.map(\.injection.fault) ?? []
+            return !faults.isEmpty
+                && faults.allSatisfy { fault in
+                    guard case .untidy(let variation, _) = fault else { return false }
+                    return variation != .failedNode && variation != .serviceMaintenance
+                }
+        }
     }
 
     /// The time that the program has taken for something that a rule requires.
@@ -141,6 +159,9 @@ package struct ExamReport: Sendable {
         let rule: ClientRule
         let time: Duration
         let message: String
+
+        var sentence: String { "The program \(message)." }
+        var advice: String { "To set a limit, add -limit \(GoQuote.quote(rule.name + "=DURATION"))" }
 
         /// Returns one for each rule.
         static func worst(of all: [Self]) -> [Self] {
@@ -156,7 +177,7 @@ package struct ExamReport: Sendable {
     var calibration = Calibration.Result(problem: interruption)
     package internal(set) var testCases: [Entry] = []
     var duration = Duration.zero
-    /// The limits of the runs, which don't change the verdict.
+    /// The limitations of the runs, which don't change the verdict.
     package var notes: [String] = []
     /// True if the JUnit report lists inconclusive test cases as skipped, and not as errors.
     package var allowsInconclusive = false
@@ -165,7 +186,7 @@ package struct ExamReport: Sendable {
     /// The violations that an interrupted exam has seen, including those of unfinished runs.
     var suspected: [RuleFinding] = []
     /// The scenario of each bug, with `-save`.
-    var scenarios: [ClientRule: ScenarioSaver.Outcome] = [:]
+    var scenarios: [Finding.ID: ScenarioSaver.Outcome] = [:]
     private(set) var isOfCopy = false
     private(set) var raftMultipliers: [Int] = []
 
@@ -209,20 +230,24 @@ package struct ExamReport: Sendable {
             for rule in ClientRule.all where !all.contains(where: { $0.rule == rule }) {
                 let isThis = { (finding: RuleFinding) in finding.rule == rule && finding.severity == severity }
                 let entries = testCases.filter { $0.findings.contains(where: isThis) }
-                guard let example = entries.first, let message = example.findings.first(where: isThis)?.message else {
-                    continue
-                }
+                // The data and an outage can violate the same rule through different bugs.
+                let isInData = { (entry: Entry) in severity == .violation && entry.causes[rule]?.isInData == true }
+                for group in [entries.filter { !isInData($0) }, entries.filter(isInData)] {
+                    guard let example = group.first, let finding = example.findings.first(where: isThis) else {
+                        continue
+                    }
 
-                let names = example.name == TestCase.noFaultsName ? [example.name] : entries.map(\.name)
-                all.append(
-                    Finding(
-                        rule: rule,
-                        severity: severity,
-                        message: message,
-                        testCases: names,
-                        cause: example.causes[rule]
+                    let names = example.name == TestCase.noFaultsName ? [example.name] : group.map(\.name)
+                    all.append(
+                        Finding(
+                            rule: rule,
+                            severity: severity,
+                            message: finding.message,
+                            testCases: names,
+                            cause: example.causes[rule]
+                        )
                     )
-                )
+                }
             }
         }
         return Finding.mergingSymptoms(in: all)
@@ -245,17 +270,18 @@ package struct ExamReport: Sendable {
             (passed, baseline == nil ? "passed" : "without regressions"),
             (warned, "of them with warnings"),
             (testCases.count - verdicts.count, "skipped"),
-            (testCases.count(where: \.hasMissed), "of them missed the program"),
         ]
 
         let detail = counts.filter { $0.count > 0 }.map { "\($0.count) \($0.name)" }.joined(separator: ", ")
         let limit = notChecked.isEmpty ? "" : "; not checked: " + notChecked.map(\.rule.name).joined(separator: ", ")
+        let names = abbreviated(bugs.map(\.rule.name).unique, to: 3, name: \.self)
         let summary = "\(counted(testCases.count, "test case")), \(detail)"
         return Verdict(
-            violation: failed > 0 ? "\(counted(bugs.count, "bug")); \(summary)" : nil,
+            violation: failed > 0
+                ? "\(counted(bugs.count, "bug"))\(names.isEmpty ? "" : " (\(names))"); \(summary)" : nil,
             gaps: [passed < verdicts.count ? summary : lackOfEffect, calibration.model.gap].compactMap { $0 },
             evidence: passed > 0 ? Verdict.Evidence(testCases.count, "test case", detail: detail + limit) : nil,
-            otherwise: "no test case applies to the program: select others"
+            otherwise: "no test case applies to the program, or could check its rule: select others"
         )
     }
 

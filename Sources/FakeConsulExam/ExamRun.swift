@@ -127,13 +127,15 @@ final class ExamRun: ReplicaObserver {
         replicas.start(for: self, restart: usage.lifetime == nil ? .always : .onFailure, then: warmUp)
     }
 
+    /// - Parameter request: the request that the timeline must show.
     func report(
         _ rule: ClientRule,
         _ severity: RuleFinding.Severity,
         _ message: String,
-        about source: DataSource? = nil
+        about source: DataSource? = nil,
+        by request: JournalEntry? = nil
     ) {
-        var finding = RuleFinding(rule, severity, message).at(now, request: nil)
+        var finding = RuleFinding(rule, severity, message).at(now, request: request?.number)
         finding.subject = source?.name ?? ""
         rules.report(finding)
     }
@@ -141,10 +143,17 @@ final class ExamRun: ReplicaObserver {
     /// Records how slow the program is. That only violates the rule if the user has set a limit.
     ///
     /// - Parameter start: the beginning of that time, if it doesn't end now.
-    func measure(_ rule: ClientRule, _ time: Duration, since start: Instant? = nil, _ behavior: String) {
+    func measure(
+        _ rule: ClientRule,
+        _ time: Duration,
+        since start: Instant? = nil,
+        _ behavior: String,
+        by request: JournalEntry? = nil
+    ) {
         if let limit = replicas.exam.limits[rule], time > limit, rule != .forgetsState {
             let message = "the program \(behavior), but the limit is \(GoDuration.format(limit))"
-            rules.report(RuleFinding(rule, .violation, message).at(start.map { $0 + time } ?? now, request: nil))
+            let end = start.map { $0 + time } ?? now
+            rules.report(RuleFinding(rule, .violation, message).at(end, request: request?.number))
         }
         measurements = ExamReport.Measurement.worst(
             of: measurements + [.init(rule: rule, time: time, message: behavior)]

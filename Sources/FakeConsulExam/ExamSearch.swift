@@ -386,8 +386,11 @@ package final class ExamSearch: Sendable {
         let search = runs.snapshot
         if exam.searchSeeds != nil, !isInterrupted() {
             report.testCases[report.testCases.count - 1].conclude(search)
-            report.notes += (search.coverage.map { ["the search's runs were " + $0] } ?? []) + runs.notes
-            report.notes += limits(of: search, runs.runCount, in: report)
+            // The coverage is the evidence for a pass. It doesn't help to fix a bug.
+            if let coverage = search.coverage, report.testCases.allSatisfy(\.violatedRules.isEmpty) {
+                report.notes.append("the search's runs were " + coverage)
+            }
+            report.notes += runs.notes + (noteOnOmittedRuns(of: search, runs.runCount, in: report).map { [$0] } ?? [])
         }
 
         let confirmed = findings.filter(\.isRepeatable)
@@ -409,23 +412,16 @@ package final class ExamSearch: Sendable {
         state { $0.report = report }
     }
 
-    /// Returns the notes on what the search has left out.
-    private func limits(of search: SeedSearch, _ runCount: Int?, in report: ExamReport) -> [String] {
-        let hasKnownRules = report.testCases.dropLast().contains { !$0.violatedRules.isEmpty }
-        var notes = hasKnownRules ? ["the search has skipped the rules that a test case had already shown to fail"] : []
-        if let runCount, search.gap == nil, (1..<runCount).contains(search.passedCount),
+    private func noteOnOmittedRuns(of search: SeedSearch, _ runCount: Int?, in report: ExamReport) -> String? {
+        guard let runCount, search.gap == nil, (1..<runCount).contains(search.passedCount),
             let entry = report.testCases.last
-        {
-            let left = runCount - search.passedCount
-            let time = entry.duration * left / (search.passedCount * exam.jobs)
-            let reason =
-                search.findings.contains(where: \.isRepeatable) ? "after a failure, the exam" : "the time budget"
-            notes.append(
-                "\(reason) has left out \(left) of the search's \(runCount) runs, which would take about "
-                    + "\(time.roughText): to run all, pass -seeds \(runCount)"
-            )
-        }
-        return notes
+        else { return nil }
+
+        let left = runCount - search.passedCount
+        let time = entry.duration * left / (search.passedCount * exam.jobs)
+        let reason = search.findings.contains(where: \.isRepeatable) ? "after a failure, the exam" : "the time budget"
+        return "\(reason) has left out \(left) of the search's \(runCount) runs, which would take about "
+            + "\(time.roughText): to run all, pass -seeds \(runCount)"
     }
 
     /// Repeats the shrunk schedule of each bug, to learn when its events happen, and saves those as a scenario.
@@ -457,7 +453,7 @@ package final class ExamSearch: Sendable {
                 let others = settings.knownRules.subtracting(bug.symptoms).union(exam.disabledRules)
                 outcome = saver.save(DraftPlanner(writer: writer, violation: violation, excusedRules: others))
             }
-            state { $0.report.scenarios[bug.rule] = outcome }
+            state { $0.report.scenarios[bug.id] = outcome }
         }
     }
 
@@ -468,7 +464,9 @@ package final class ExamSearch: Sendable {
             let position = entries.firstIndex(where: { $0.name == "untidy-data" })
         else { return }
 
-        let others = entries.prefix(position).flatMap(\.violatedRules)
+        let others = entries.prefix(position).flatMap { entry in
+            entry.violatedRules.filter { entry.causes[$0]?.isInData == true }
+        }
         let rules = entries[position].violatedRules.filter { !others.contains($0) }
         let faults = rules.isEmpty ? nil : try TestCase.named(entries[position].name)?.faults(plan)
         let job = makeJob(0, plan)

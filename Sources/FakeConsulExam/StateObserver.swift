@@ -15,6 +15,8 @@ final class StateObserver {
         var hinderedAt: Instant?
         /// True if the state has agreed with the data in its latest sample since the change.
         var agrees = true
+        /// True if the latest sample of the state has shown the original data.
+        var isOriginal = true
         var isReported = false
         var retention: Retention
 
@@ -266,15 +268,21 @@ final class StateObserver {
         recordRestart()
         checkAvailability(isReadable: state != nil)
         for item in items where run.replicas.sampledAt >= item.changedAt {
+            // A state that has ignored a change has nothing to follow when the change is undone.
+            let hasNothingToFollow = item.isOriginal && item.expectation.isOn == false
             let agreed = item.agrees
             if let state {
                 let isLost = isLost(item, in: state)
-                let isOriginal = !isLost && !item.signature.hasAddedMarker(in: state)
-                item.agrees = item.expectation.isOn == true ? hasFollowed(item, in: state) : isOriginal
+                item.isOriginal = !isLost && !item.signature.hasAddedMarker(in: state)
+                item.agrees = item.expectation.isOn == true ? hasFollowed(item, in: state) : item.isOriginal
                 checkRetention(of: item, isLost: isLost)
             }
             if mustFollow, !item.isReported {
-                checkProgress(of: item, whichAgreed: agreed, hasState: state != nil)
+                checkProgress(
+                    of: item,
+                    whichAgreed: agreed || hasNothingToFollow && item.agrees,
+                    hasState: state != nil
+                )
             }
         }
     }

@@ -22,6 +22,8 @@ package struct TestCase: Sendable {
     package let name: String
     package let summary: String
     let need: Need?
+    /// The only rule that it is about; nil if it is about several.
+    let rule: ClientRule?
     /// The test case is about the first of these. The others prepare or repeat that.
     let faults: @Sendable (Planner) throws -> [ScheduledFault]
     /// The changes that it is about; nil for the usual ones.
@@ -35,12 +37,14 @@ package struct TestCase: Sendable {
         _ name: String,
         _ summary: String,
         needs need: Need? = nil,
+        about rule: ClientRule? = nil,
         _ faults: @escaping @Sendable (Planner) throws -> [ScheduledFault],
         changes: (@Sendable (Planner) throws -> [ScheduledChange])? = nil
     ) {
         self.name = name
         self.summary = summary
         self.need = need
+        self.rule = rule
         self.faults = faults
         self.changes = changes
     }
@@ -278,10 +282,18 @@ package struct TestCase: Sendable {
                 ScheduledFault(try $0.refusal(), for: .seconds(5)),
             ]
         },
-        Self("silent-instance", "An instance accepts connections, but does not respond.") {
+        Self(
+            "silent-instance",
+            "An instance accepts connections, but does not respond.",
+            about: .waitsForSilentInstance
+        ) {
             [ScheduledFault(.pause(.named(try $0.instance(of: $0.calledService()))), for: $0.outage(atLeast: 360))]
         },
-        Self("refusing-instance", "An instance refuses connections, and Consul does not notice.") {
+        Self(
+            "refusing-instance",
+            "An instance refuses connections, and Consul does not notice.",
+            about: .triesNoOtherInstance
+        ) {
             [ScheduledFault(try $0.refusal(), for: .seconds(40))]
         },
         Self("deployment", "A rolling deploy replaces all instances of a service, with new addresses.") {

@@ -23,6 +23,42 @@ struct CallRuleTests {
         expectEqual(report.notChecked.map(\.message), [])
     }
 
+    @Test func testCase_isSkipped_ifItsOnlyRuleWasNotChecked() throws {
+        let report = try examine("no-faults", "refusing-instance") { program in
+            program.poll("GET /v1/health/service/web?passing", every: 5) { response in
+                let service = response.json.elements.first?["Service"] ?? .null
+                program.send("GET /", to: "\(service.text("Address")):\(service.text("Port"))")
+            }
+        }
+        expectEqual(report.testCases.last?.verdict?.name, nil, report.description)
+        expect(report.description, contains: #"Skipped refusing-instance: its rule "tries no other instance" was not"#)
+    }
+
+    @Test func dataAndAnOutage_causeDifferentBugs() throws {
+        let report = try examine("no-leader", "connection-refused", "no-address") { program in
+            program.poll("GET /v1/health/service/web?passing", every: 1) { response in
+                for service in response.json.elements.compactMap({ $0["Service"] }) where service["Address"] != "" {
+                    program.send("GET /", to: "\(service.text("Address")):\(service.text("Port"))")
+                }
+            }
+        }
+        let causes = report.bugs.filter { $0.rule == .stopsCalling }.map(\.testCases)
+        expectEqual(causes, [["no-leader", "connection-refused"], ["no-address"]], report.description)
+        expect(report.verdict.reason, contains: "2 bugs (stops calling healthy instances); 3 test cases")
+    }
+
+    @Test func instanceInMaintenance_isAnOutageLikeACrash() throws {
+        let report = try exam(["dead-instance", "drained-instance"], .keepsDead(9_999)).run()
+        expectEqual(report.bugs.map(\.testCases), [["dead-instance", "drained-instance"]], report.description)
+    }
+
+    @Test func callThatNeverEnds_isMarkedInTheTimeline() throws {
+        let report = try exam(["silent-instance"], .waits(9_999)).run()
+        let timeline = try require(report.bugs.first?.cause, report.description).lines
+        expect(timeline.joined(separator: "\n"), contains: "<- waits for a silent instance")
+        expect(report.description, contains: "See docs/reference/rules.md#waits-for-a-silent-instance")
+    }
+
     @Test func emptyList_mayBeBelieved_evenByAWatchFromThePreviousSchedule() throws {
         let report = try examine("one-reset", "empty-list") { program in
             program.wait = .seconds(300)

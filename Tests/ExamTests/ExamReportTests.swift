@@ -145,6 +145,35 @@ struct ExamReportTests {
         expectLessThan(stuck.rank, early.rank)
     }
 
+    @Test func measurement_doesNotReadLikeAViolation() throws {
+        let report = try poller(in: ["frozen"]).run().description
+        expect(report, contains: "  The program gives up after 10s on GET /v1/kv/a.\n")
+        expect(!report.contains("no timeout:"), report)
+    }
+
+    @Test func exitAtUnusualData_getsAdviceAboutTheData() throws {
+        let report = try examine("no-port") { program in
+            program.poll("GET /v1/health/service/web?passing") { response in
+                if response.json.elements.contains(where: { $0["Service"]?.text("Port") == "0" }) {
+                    program.exit(1)
+                }
+            }
+        }
+        expectOutcome(report, "exits", saying: "skip the entries")
+        expect(!report.junit.contains("Retry after an error"), report.junit)
+    }
+
+    @Test func stateThatIgnoresAChange_isNotMeasured_whenTheChangeIsUndone() throws {
+        let report = try examine("rpc-limit", showsState: true) { program in
+            var color: String?
+            program.poll("GET /v1/kv/color?raw") { response in
+                color = color ?? response.text
+                program.show("color=" + (color ?? ""))
+            }
+        }
+        expectEqual(report.measurements.filter { $0.rule == .missesUpdates }.map(\.message), [], report.description)
+    }
+
     @Test func report_endsWithItsBugs_theWorstFirst() throws {
         let report = try examine("no-faults", "frozen") { program in
             program.timeout = nil

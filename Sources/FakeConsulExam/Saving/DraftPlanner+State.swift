@@ -11,17 +11,6 @@ extension DraftPlanner {
     /// Each feature that is tried costs a run.
     private static let maxFeatures = 4
 
-    func probe(_ name: String, of target: String, _ fields: [(name: String, value: JSONValue)]) -> JSONValue {
-        var members: [(name: String, value: JSONValue)] = [("name", .string(name)), ("of", .string(target))]
-        switch exam.state {
-        case .url(let url)?: members.append(("get", .string(url)))
-        case .file(let path)?: members.append(("file", .string(path)))
-        case .command(let command)?: members.append(("command", .string(command)))
-        case nil: break
-        }
-        return .object(members + fields)
-    }
-
     /// Returns the features to try: addresses, other words, and last numbers, which a probe also finds in a counter.
     private func features(of signature: Signature?) -> [Feature] {
         func rank(_ feature: Feature) -> (Int, Int, String, String, Int) {
@@ -105,11 +94,15 @@ extension DraftPlanner {
             \.word
         )
         let finder = WordProbe(at: feature.place, in: example, near: isOfInstance ? [] : neighbours)
-        let test = finder.test(for: word, original: original, counts: counts, isOn: isOn)
-        var draft = ScenarioDraft.always(test.condition, from: time, after: steps)
-        draft.probe = probe("state", of: replica, test.fields)
-        if isOn, counts.off > counts.on, signature.alternatives.isEmpty, word == original {
-            draft.readiness = finder.test(for: word, original: original, counts: counts, isOn: false).condition
+        func condition(isOn: Bool) -> String {
+            finder.condition(that: word, is: WordProbe.Occurrence(counts: counts, isOn: isOn), original: original)
+        }
+
+        var draft = ScenarioDraft.always(condition(isOn: isOn), from: time, after: steps)
+        draft.probe = writer.stateProbe("state", of: replica, finder.fields(for: word))
+        // The absence of a word only shows something if the state has had that word.
+        if isOn, counts.off > counts.on, !signature.alternatives.isEmpty || word == original {
+            draft.readiness = condition(isOn: false)
         }
         return draft
     }
@@ -126,7 +119,7 @@ extension DraftPlanner {
 
     /// Plays the faults without the program, because addresses and ports can differ from those in the exam.
     private func catalog(of service: DataSource, at time: Duration, after steps: [Step]) throws -> Catalog {
-        let draft = ScenarioDraft(steps: steps, expectation: ["rules": .bool(true)])
+        let draft = ScenarioDraft(steps: steps, expectations: [["rules": .bool(true)]])
         let testbed = try writer.scenario(for: draft).makeTestbedForPrograms(seed: 1)
         defer { testbed.cancelTimers() }
 
@@ -166,7 +159,7 @@ extension DraftPlanner {
         return tests.flatMap { fields in
             drafts.map { draft in
                 changing(draft) {
-                    $0.probe = probe("leading", of: ScenarioDraft.program, fields)
+                    $0.probe = writer.stateProbe("leading", of: ScenarioDraft.program, fields)
                     $0.readiness = "passing of leading >= 1"
                 }
             }
@@ -181,14 +174,14 @@ extension DraftPlanner {
     /// This draft is also right if the fix is to keep the lock.
     private var draftOfTwoLeaders: ScenarioDraft {
         let condition: JSONValue = "passing of leading <= 1"
-        var draft = ScenarioDraft(steps: steps(frozenAt: violationTime), expectation: ["always": condition])
+        var draft = ScenarioDraft(steps: steps(frozenAt: violationTime), expectations: [["always": condition]])
         draft.duration = violationTime + usage.round + ScenarioDraft.observationTime
         draft.replicas = max(2, exam.replicas)
         draft = draft.controlledWithoutSteps
         if draft.steps.contains(where: { $0.fault != nil }) {
             // A program needs a moment to react. Servers that lose their data also lose the lock-delay.
             let losesData = draft.steps.contains { $0.fault == .fail(.startsEmpty) }
-            draft.expectation = ["that": condition, "within": losesData ? "20s" : "3s"]
+            draft.expectations = [["that": condition, "within": losesData ? "20s" : "3s"]]
         }
         return draft
     }

@@ -47,11 +47,12 @@ struct DraftPlanner {
             return drafts(keeping: indicator, on: replica, until: record.time(of: time))
         case .claim(let claim)?:
             return drafts(for: claim)
-        case .calls(let target, let count, let start, let end)?:
-            let match: JSONValue = ["agent": .string(target), "status": "2xx"]
-            return draftsOfTraffic + [draft(count, of: match, from: record.time(of: start), to: record.time(of: end))]
+        case .calls(let targets, let count, let start, let end)?:
+            let matches: [JSONValue] = targets.map { ["agent": .string($0), "status": "2xx"] }
+            let counting = draft(count, of: matches, from: record.time(of: start), to: record.time(of: end))
+            return (draftsOfTraffic + [counting]).map(requiringCallsToTargets)
         case .avoids(let instance, let path, let start)?:
-            return [draft(avoiding: instance, path: path, from: record.time(of: start))]
+            return [requiringCallsToTargets(draft(avoiding: instance, path: path, from: record.time(of: start)))]
         case nil:
             break
         }
@@ -162,11 +163,11 @@ struct DraftPlanner {
         // Each second of a flood is expensive.
         guard !ClientRule.floods.contains(violation.rule) else {
             let end = violationTime + .seconds(5) + min(usage.round, .seconds(10))
-            let draft = ScenarioDraft(steps: steps(frozenAt: violationTime), expectation: expectation, duration: end)
+            let draft = ScenarioDraft(steps: steps(frozenAt: violationTime), expectations: [expectation], duration: end)
             return [draft.controlledWithoutSteps]
         }
 
-        let short = ScenarioDraft(steps: steps(until: violationTime), expectation: expectation)
+        let short = ScenarioDraft(steps: steps(until: violationTime), expectations: [expectation])
         var long = short
         long.duration = short.steps.map(\.end).reduce(violationTime, max) + ScenarioDraft.observationTime
         return (short.steps.isEmpty ? [long] : [short, long]).map(\.controlledWithoutSteps)
@@ -174,18 +175,18 @@ struct DraftPlanner {
 
     private func draft(withTimeout limit: Duration) -> ScenarioDraft {
         let condition = "slowest of \(ScenarioDraft.program) <= \(GoDuration.format(limit))"
-        return ScenarioDraft(steps: steps(until: violationTime), expectation: ["that": .string(condition)])
+        return ScenarioDraft(steps: steps(until: violationTime), expectations: [["that": .string(condition)]])
             .controlledWithoutSteps
     }
 
-    /// A scenario's rules don't know what a program does without faults, so these drafts name the missing work.
+    /// A scenario's rules miss a loop that unusual data has stopped, and a state that can't be read any more.
     private var draftsOfStoppedWork: [ScenarioDraft] {
         let words = violation.message.split { $0 == " " || $0 == "," || $0 == "?" }.map(String.init)
         let number = (1...exam.replicas).first { words.contains("\(ScenarioDraft.program)-\($0)") } ?? 1
         if let path = words.first(where: { $0.hasPrefix("/v1/") }) {
             let match: JSONValue = ["agent": .string(usage.agents[number - 1]), "path": .string(path)]
             let end = violationTime + (usage.round + usage.longestWait) * 2 + ScenarioDraft.observationTime
-            return [draft(1, of: match, from: violationTime, to: end)]
+            return [draft(1, of: [match], from: violationTime, to: end)]
         }
         guard exam.state != nil else { return [] }
 
@@ -194,7 +195,7 @@ struct DraftPlanner {
             from: violationTime,
             after: steps(until: violationTime)
         )
-        draft.probe = probe("state", of: "\(ScenarioDraft.program)-\(number)", [])
+        draft.probe = writer.stateProbe("state", of: "\(ScenarioDraft.program)-\(number)", [])
         return [draft.controlledWithoutSteps]
     }
 
@@ -213,12 +214,23 @@ struct DraftPlanner {
 
     // MARK: Calls to instances
 
-    /// Returns a draft that expects at least this many matching requests in a period.
-    private func draft(_ count: Int, of match: JSONValue, from start: Duration, to end: Duration) -> ScenarioDraft {
+    /// After an edit, a program may pick another instance than the one that the steps hit, and so avoid its bug.
+    private func requiringCallsToTargets(_ draft: ScenarioDraft) -> ScenarioDraft {
+        var draft = draft
+        draft.preconditions = usage.services.flatMap(\.instances).filter(draft.wordsOfFaults.contains).map {
+            ["journal": ["match": ["agent": .string($0)], "at_least": .number(1)]]
+        }
+        return draft
+    }
+
+    /// Returns a draft that expects at least this many requests of each kind in a period.
+    private func draft(_ count: Int, of matches: [JSONValue], from start: Duration, to end: Duration) -> ScenarioDraft {
         let period = Step(named: "counting", at: start, .advance(max(.seconds(1), end - start)))
         let draft = ScenarioDraft(
             steps: steps(frozenAt: start) + [period],
-            expectation: ["during": .string(period.name), "journal": ["match": match, "at_least": .number(count)]],
+            expectations: matches.map {
+                ["during": .string(period.name), "journal": ["match": $0, "at_least": .number(count)]]
+            },
             duration: max(start, end) + .seconds(5)
         )
         return draft.controlledWithoutSteps
@@ -231,7 +243,7 @@ struct DraftPlanner {
             let journal: JSONValue = ["match": match, "exactly": .number(0)]
             return ScenarioDraft(
                 steps: steps,
-                expectation: ["at": .string(GoDuration.format(start)), "journal": journal],
+                expectations: [["at": .string(GoDuration.format(start)), "journal": journal]],
                 duration: start + ScenarioDraft.observationTime
             )
         }
@@ -248,7 +260,7 @@ struct DraftPlanner {
         let limit = exam.limits[violation.rule] ?? usage.durations.reaction
         var draft = ScenarioDraft(
             steps: steps(until: violationTime),
-            expectation: ["that": .string("slowest of traffic <= " + GoDuration.format(limit))]
+            expectations: [["that": .string("slowest of traffic <= " + GoDuration.format(limit))]]
         )
         draft.probe = .object(traffic.members + [("timeout", .string(GoDuration.format(limit + .seconds(10))))])
         return [draft.controlledWithoutSteps]

@@ -12,8 +12,8 @@ struct RunRecord: Sendable {
         case keeps(Indicator, replica: String, until: Instant)
         /// The claim to lead agrees with the locks. It is nil with `-claim`.
         case claim(Claim?)
-        /// An instance or a service gets this many successful calls.
-        case calls(String, atLeast: Int, from: Instant, to: Instant)
+        /// Each of these instances or services gets this many successful calls.
+        case calls([String], atLeast: Int, from: Instant, to: Instant)
         /// From this time on, an instance gets no calls. With a path, the program may still probe other paths.
         case avoids(String, path: String?, from: Instant)
     }

@@ -6,7 +6,10 @@ import Scenarios
 /// One way to express a bug in a scenario. `ScenarioWriter` adds the cluster, the data and the program.
 struct ScenarioDraft {
     var steps: [Step]
-    var expectation: JSONValue
+    /// The faulty program must fail at least one of these.
+    var expectations: [JSONValue]
+    /// Further expectations, without which the others show nothing. The faulty program must pass them.
+    var preconditions: [JSONValue] = []
     var duration: Duration?
     var probe: JSONValue?
     /// The condition under which the program is ready. It keeps a probe that has stopped working from passing.
@@ -27,7 +30,12 @@ struct ScenarioDraft {
     /// Returns a draft in which a condition must be true from some time on.
     static func always(_ condition: String, from start: Duration, after steps: [Step]) -> Self {
         let expectation: JSONValue = ["at": .string(GoDuration.format(start)), "always": .string(condition)]
-        return Self(steps: steps, expectation: expectation, duration: start + observationTime)
+        return Self(steps: steps, expectations: [expectation], duration: start + observationTime)
+    }
+
+    /// The words in the steps that inject faults, among them the names of their targets.
+    var wordsOfFaults: [String] {
+        steps.filter { $0.fault != nil }.flatMap { Token.all(in: $0.json.compact.utf8) }.map(\.word)
     }
 
     /// The draft, with a control that has no faults and no changes.

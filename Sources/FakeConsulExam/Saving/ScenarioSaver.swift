@@ -109,7 +109,10 @@ package struct ScenarioSaver: Sendable {
         guard run.verdict.isFailure || run.passed else {
             throw FakeConsulError("the scenario is inconclusive: " + run.verdict.reason)
         }
-        guard !run.passed, draft.expectation["rules"] == nil || run.violatedRules.contains(planner.violation.rule)
+        guard run.expectationVerdicts.suffix(draft.preconditions.count).allSatisfy(\.isPass) else {
+            throw FakeConsulError("in the scenario, the program doesn't call the instance that the steps hit")
+        }
+        guard !run.passed, draft.expectations[0]["rules"] == nil || run.violatedRules.contains(planner.violation.rule)
         else {
             throw FakeConsulError("a scenario with the same steps doesn't show the bug")
         }

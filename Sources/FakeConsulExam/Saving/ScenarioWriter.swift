@@ -19,10 +19,36 @@ struct ScenarioWriter {
     private static let programToken = "11111111-1111-1111-1111-111111111111"
 
     /// The file's name without its extension, such as `no-timeout`.
-    var title: String { bug.rule.name.lowercased().replacing(" ", with: "-") }
+    var title: String { bug.rule.slug }
 
     var trafficProbe: JSONValue? {
         exam.trafficURL.map { ["name": "traffic", "of": .string(ScenarioDraft.program), "get": .string($0)] }
+    }
+
+    /// Returns a probe that reads `-state`.
+    func stateProbe(_ name: String, of target: String, _ fields: [(name: String, value: JSONValue)]) -> JSONValue {
+        var members: Members = [("name", .string(name)), ("of", .string(target))]
+        switch exam.state {
+        case .url(let url)?: members.append(("get", .string(url)))
+        case .file(let path)?: members.append(("file", .string(path)))
+        case .command(let command)?: members.append(("command", .string(command)))
+        case nil: break
+        }
+        return .object(members + fields)
+    }
+
+    /// Returns the draft's own probe, and those that give the program the same work as in the exam.
+    private func probes(of draft: ScenarioDraft) -> [JSONValue] {
+        let isTraffic = draft.probe?["name"] == "traffic"
+        var probes = [isTraffic ? nil : trafficProbe, draft.probe].compactMap { $0 }
+        switch exam.state {
+        case .url?, .command?:
+            // A program may read Consul only when its state is read.
+            probes += draft.probe == nil || isTraffic ? [stateProbe("state", of: ScenarioDraft.program, [])] : []
+        case .file?, nil:
+            break
+        }
+        return probes
     }
 
     /// Reads the draft's file as `scenario run` would.
@@ -45,14 +71,13 @@ struct ScenarioWriter {
             fields.append(("duration", .string(GoDuration.format(duration))))
         }
 
-        let traffic = draft.probe?["name"] == "traffic" ? nil : trafficProbe
         var blocks: Members = configuration.map { [("config", $0)] } ?? []
         blocks += (configuredServices + record.inventedServices).map { ("instances", $0) }
         blocks += setup(of: draft).map { ("given", Given($0).json) }
         blocks.append(("program", program(of: draft)))
-        blocks += [traffic, draft.probe].compactMap { $0 }.map { ("probe", $0) }
+        blocks += probes(of: draft).map { ("probe", $0) }
         blocks += draft.steps.map { ("step", block(for: $0)) }
-        blocks.append(("expect", draft.expectation))
+        blocks += (draft.expectations + draft.preconditions).map { ("expect", $0) }
         return layout(fields, blocks)
     }
 
@@ -104,8 +129,7 @@ struct ScenarioWriter {
 
         var cluster = destination.cluster
         // The exam has spare client agents, which a fault of the search can name.
-        let words = draft.steps.filter { $0.fault != nil }.flatMap { Token.all(in: $0.json.compact.utf8) }.map(\.word)
-        let highest = words.filter { $0.first == "c" }.compactMap { UInt8($0.dropFirst()) }.max() ?? 0
+        let highest = draft.wordsOfFaults.filter { $0.first == "c" }.compactMap { UInt8($0.dropFirst()) }.max() ?? 0
         if highest > exam.replicas, cluster.datacenters.isEmpty {
             cluster.clients = max(cluster.clients, Int(highest))
         }

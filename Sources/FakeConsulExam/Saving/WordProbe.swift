@@ -67,27 +67,49 @@ struct WordProbe {
 
     private var pathField: [(name: String, value: JSONValue)] { jsonPath.map { [("json", .string($0))] } ?? [] }
 
-    /// Returns the fields of the probe `state`, and a condition on it.
+    /// Returns the fields of the probe `state` for a word.
+    func fields(for word: String) -> [(name: String, value: JSONValue)] {
+        isWholeValue ? pathField : fields(containing: word)
+    }
+
+    /// Returns the condition on that probe under which the state meets an expectation.
     ///
-    /// - Parameters:
-    ///   - counts: how often the calibration has seen the word without and with a change.
-    ///   - isOn: true if the state must show that change.
-    ///   - original: the word as the example has it.
-    func test(
-        for word: String,
-        original: String,
-        counts: (off: Int, on: Int),
-        isOn: Bool
-    ) -> (fields: [(name: String, value: JSONValue)], condition: String) {
-        let isPresent = isOn == (counts.on > counts.off)
-        guard !isWholeValue else { return (pathField, "value of state \(isPresent ? "=" : "!=") \(word)") }
-        guard min(counts.off, counts.on) > 0 else {
-            return (fields(containing: word), "passing of state = \(isPresent ? 1 : 0)")
-        }
+    /// - Parameter original: the word as the example has it.
+    func condition(that word: String, is expectation: Occurrence, original: String) -> String {
+        guard !isWholeValue else { return "value of state \(expectation.isPresent ? "=" : "!=") \(word)" }
 
         let originalText = text(of: original)
         let count = lines.count { $0.contains(originalText) }
-        let comparison = (isPresent ? ">" : "<") + (isOn ? "" : "=")
-        return (fields(containing: word), "lines of state \(comparison) \(count)")
+        return switch expectation {
+        case .present: "passing of state = 1"
+        case .absent: "passing of state = 0"
+        case .moreFrequent: "lines of state > \(count)"
+        case .lessFrequent: "lines of state < \(count)"
+        case .atLeastAsFrequent: "lines of state >= \(count)"
+        case .atMostAsFrequent: "lines of state <= \(count)"
+        }
+    }
+}
+
+extension WordProbe {
+    /// How often a state must have a word. The comparisons are with the state that has the original data.
+    enum Occurrence {
+        case present, absent, moreFrequent, lessFrequent, atLeastAsFrequent, atMostAsFrequent
+
+        /// - Parameters:
+        ///   - counts: how often the calibration has seen the word without and with a change.
+        ///   - isOn: true if the state must show that change.
+        init(counts: (off: Int, on: Int), isOn: Bool) {
+            let (wanted, other) = isOn ? (counts.on, counts.off) : (counts.off, counts.on)
+            if min(wanted, other) == 0 {
+                self = wanted > other ? .present : .absent
+            } else if isOn {
+                self = wanted > other ? .moreFrequent : .lessFrequent
+            } else {
+                self = wanted > other ? .atLeastAsFrequent : .atMostAsFrequent
+            }
+        }
+
+        fileprivate var isPresent: Bool { [.present, .moreFrequent, .atLeastAsFrequent].contains(self) }
     }
 }

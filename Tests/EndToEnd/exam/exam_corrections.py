@@ -130,6 +130,7 @@ def shows_ports():
         show(pool=dict(each.rsplit(":", 1) for each in addresses(instances)))
 
 
+corrects("reads-on-demand")(lambda: faulty.reads_on_demand(timeout=3))
 corrects("folders-without-refresh")(faulty.folders_in_turn)
 corrects("lookup-before-each-call")(faulty.calls_healthy_instances)
 corrects("picks-among-all")(faulty.picks_at_random)

@@ -816,6 +816,27 @@ def needs_listed_service():
         show(backends=addresses(instances))
 
 
+@program
+def reads_on_demand(timeout=None):
+    """Reads a key whenever its page is requested, without a timeout, as lazy-consul 0.6 does."""
+
+    def respond(connection):
+        with connection:
+            connection.recv(65536)
+            try:
+                show(greeting=value(get(KEY, timeout)))
+            except OSError as error:
+                print(error, file=sys.stderr)
+            try:
+                connection.sendall(b"HTTP/1.0 200 OK\r\n\r\n" + json.dumps(state).encode())
+            except OSError:
+                pass
+
+    with socket.create_server(("", int(os.environ["PORT"]))) as server:
+        while True:
+            start(respond, server.accept()[0])
+
+
 def main():
     if len(sys.argv) != 2 or sys.argv[1] not in programs:
         sys.exit(f"{__doc__}\nNames: {', '.join(programs)}")

@@ -4,7 +4,7 @@
 It watches a service and calls its instances. `good` and `bad` also run a job while they hold a
 lock, and write their role and their instances to $TMPDIR/state.
 
-usage: exam_program.py good|bad|caller|keep-alive|BUG
+usage: exam_program.py good|bad|caller|keep-alive|BUG [rotated]
 
 `bad` has three bugs in its use of Consul: it doesn't back off after errors, has no timeout, and
 keeps working while it can't renew its session. `caller` has no bug. Neither has `keep-alive`, which
@@ -15,6 +15,9 @@ makes all its calls over one connection. The others each have one bug in their c
   no-timeout      waits forever for a response
   no-retry        does not try another instance
   old-addresses   looks up each instance's address once
+  sticks          keeps the first instance of its first list
+
+With `rotated`, the list starts at its second instance. That is harmless, and fixes no bug.
 """
 
 import http.client
@@ -26,6 +29,7 @@ import threading
 import time
 
 FLAW = sys.argv[1]
+IS_ROTATED = sys.argv[2:] == ["rotated"]
 GOOD = FLAW != "bad"
 TTL = 15
 # How long the program works after a renewal. It must be shorter than the lock-delay of 15 seconds.
@@ -97,12 +101,16 @@ first_places = {}
 def call():
     """Makes a call every 500 ms. If an instance fails, it tries the next one."""
     failed = set()
-    open_connection = None
+    open_connection = kept = None
     while True:
         time.sleep(0.5)
 
         places = sorted(set(instances.values()) - failed)
-        if FLAW != "one-only":
+        if IS_ROTATED:
+            places = places[1:] + places[:1]
+        if FLAW == "sticks":
+            places = kept = kept or places[:1]
+        elif FLAW != "one-only":
             random.shuffle(places)
 
         for host, port in places[:1] if FLAW == "no-retry" else places:

@@ -28,6 +28,9 @@ DEFAULT_NAMES = [
     "ignores-node-address",
     "count-forgets",
     "sends-no-token",
+    "one-only",
+    "sticks",
+    "reads-on-demand",
 ]
 
 CALLER = shlex.join([sys.executable, str(IMITATIONS.with_name("exam_program.py"))])
@@ -35,6 +38,7 @@ CALLER = shlex.join([sys.executable, str(IMITATIONS.with_name("exam_program.py")
 CALL_BUGS = {
     "keeps-dead": "dead-instance",
     "one-only": "no-faults",
+    "sticks": "dead-instance",
     "never-returns": "returned-instance",
     "no-timeout": "silent-instance",
     "no-retry": "refusing-instance",
@@ -73,7 +77,14 @@ def problems_of(path):
     for old, new in CORRECTIONS.items():
         corrected = corrected.replace(old, new)
 
-    for content, status in [(text, FAIL), (corrected, PASS)]:
+    variants = [(text, FAIL), (corrected, PASS)]
+    # An edit that makes the program pick another instance doesn't fix its bug.
+    variants += [
+        (text.replace(command, command + " rotated"), FAIL)
+        for command in (f"{CALLER} one-only", f"{CALLER} sticks")
+        if command in text
+    ]
+    for content, status in variants:
         copy = path.with_name("copy.hcl")
         copy.write_text(content)
         run = subprocess.run([BINARY, "scenario", "run", copy], capture_output=True, text=True)

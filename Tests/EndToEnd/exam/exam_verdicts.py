@@ -242,6 +242,14 @@ CASES = [
         keys=GREETING,
     ),
     Case(
+        "reads-on-demand",
+        "frozen",
+        FAIL,
+        {"no timeout"},
+        state="http://localhost:8080/",
+        keys=GREETING,
+    ),
+    Case(
         "long-timeout", "frozen", PASS, keys=GREETING, reported={"measurements": "gives up after"}
     ),
     Case(

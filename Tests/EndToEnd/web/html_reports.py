@@ -114,7 +114,12 @@ def check_exams(browser, folder):
     # Only the diagram of a failed test case is open.
     for test_case, status, start, labels in (
         ("no-faults", PASSED, "PASS: 1 test case", []),
-        ("frozen", FAILED, "FAIL: 1 bug; 1 test case", ["pause", "replica-1", "slowest: ", "s3"]),
+        (
+            "frozen",
+            FAILED,
+            "FAIL: 1 bug (no timeout); 1 test case",
+            ["pause", "replica-1", "slowest: ", "s3"],
+        ),
         ("session-gone", INCONCLUSIVE, "INCONCLUSIVE: no test case applies", []),
     ):
         _, texts = open_report(browser, folder, test_case, status, exam, program)

@@ -50,7 +50,7 @@ extension ExamEvidenceTests {
         try expectOutcome(script.run(), "inconclusive")
 
         script.exam.testCases.append("rpc-limit")
-        try expectOutcome(script.run(), "passed", saying: "2 passed, 1 skipped, 1 of them missed the program")
+        try expectOutcome(script.run(), "passed", saying: "2 passed, 1 skipped")
     }
 
     @Test func changeOfTheData_isNoFault() throws {

@@ -121,7 +121,7 @@ private struct Laws {
 
     /// Runs the scenario, and returns the samples of its conditions.
     private func series(samplingEveryEvent isDense: Bool) throws -> [String: Series.Samples] {
-        let scenario = try runner.withRules(scenario, settings)
+        let scenario = try runner.withAlertRules(scenario, settings)
         let result = Locked<FinishedRun?>(nil)
 
         if scenario.startsProcesses {
