@@ -98,6 +98,8 @@ ENVIRONMENT = {
     # Git only clones a submodule from a local path if this setting allows it.
     "GIT_ALLOW_PROTOCOL": "file",
 }
+# The times of object files can't show a build, because Swift may keep a file that wouldn't change.
+BUILD = re.compile(r"Building the release|(Compiling|Emitting module) C?FakeConsul")
 COMMIT = """
 git add --all
 git -c user.name=Test -c user.email=test@example.com -c commit.gpgsign=false commit -qm Test
@@ -149,7 +151,7 @@ class Runner:
         self.environment = ENVIRONMENT | {"PATH": f"{tools}:{ENVIRONMENT['PATH']}"}
         self.outputs = {}
         self.keys = []
-        self.restored_objects = {}
+        self.log = ""
 
     def run(self, steps):
         for step in steps:
@@ -169,7 +171,8 @@ class Runner:
         for file in files.values():
             file.write_text("")
         # The default shell in a container is sh.
-        shell(step["run"], self.workspace, self.environment | files, step.get("shell", "sh"))
+        program = step.get("shell", "sh")
+        self.log += shell(step["run"], self.workspace, self.environment | files, program) + "\n"
 
         variables, outputs = (
             dict(line.split("=", 1) for line in file.read_text().splitlines())
@@ -210,18 +213,7 @@ class Runner:
         if not (self.folder / f"{inputs['key']}.tar").exists():
             return {"cache-hit": ""}
         shell(f"tar -xf ../{inputs['key']}.tar {inputs['path']}", self.workspace)
-        self.restored_objects = self.objects()
         return {"cache-hit": "true"}
-
-    def objects(self):
-        """Returns the modification time of each file that a build of fake-consul has produced."""
-        patterns = [
-            ".build/*/debug/*FakeConsul*.build/**/*.o",
-            ".tools/bin/fake-consul",
-            ".tools/fake-consul/.build/release/fake-consul",
-        ]
-        paths = [path for pattern in patterns for path in self.workspace.glob(pattern)]
-        return {path: path.stat().st_mtime_ns for path in paths}
 
 
 def create_repository(folder):
@@ -244,25 +236,24 @@ def check_job(name, folder, repository):
     variables = ENVIRONMENT | {"REPOSITORY": str(repository)}
     shell("git init\n" + ADD_SUBMODULE + commands + COMMIT, project, variables)
 
+    first = Runner(folder)
     try:
-        Runner(folder).run(JOBS[name]["steps"])
+        first.run(JOBS[name]["steps"])
     except StepFailed as failure:
         require("purple" in str(failure), f"{name}: the job fails before its test:\n{failure}")
     else:
         sys.exit(f"{name}: the job passes although its test is broken")
+    require(BUILD.search(first.log), f"{name}: the first run shows no build:\n{first.log}")
 
     test.write_text(correct)
     shell(COMMIT, project)
-    runner = Runner(folder)
-    runner.run(JOBS[name]["steps"])
+    second = Runner(folder)
+    second.run(JOBS[name]["steps"])
 
-    restored = runner.restored_objects
-    require(restored, f"{name}: the second run has no build of fake-consul in its cache")
-    rebuilt = [path.name for path, time in runner.objects().items() if restored.get(path) != time]
-    require(not rebuilt, f"{name}: the second run has built these files again: {rebuilt}")
+    require(not BUILD.search(second.log), f"{name}: the second run builds again:\n{second.log}")
     commit = shell("git rev-parse HEAD", repository)
-    require(all(commit in key for key in runner.keys), f"{name}: a cache key lacks the commit")
-    print(f"{name}: the second run passes, and reuses {len(restored)} built file(s)", flush=True)
+    require(all(commit in key for key in second.keys), f"{name}: a cache key lacks the commit")
+    print(f"{name}: the first run builds fake-consul, and the second run reuses it", flush=True)
 
 
 def main():
