@@ -94,6 +94,7 @@ ENVIRONMENT = {
     "FAKE_CONSUL_CACHE": "off",
     "GOPROXY": "off",
     "GOTOOLCHAIN": "local",
+    "PIP_COMPILE": "false",
     "RUNNER_ARCH": "X64",
     # Git only clones a submodule from a local path if this setting allows it.
     "GIT_ALLOW_PROTOCOL": "file",
@@ -137,7 +138,7 @@ def write(path, text, mode=0o644):
 
 
 class Runner:
-    """Runs a job once. Only the cache remains from an earlier run in the same folder."""
+    """Runs a job once. It has a new checkout, and the cache of earlier runs in its folder."""
 
     def __init__(self, folder):
         self.folder = folder
@@ -201,7 +202,8 @@ class Runner:
         shell(f"git clone {option} ../project .", self.workspace)
 
     def set_up_python(self, _):
-        shell(f"'{sys.executable}' -m venv --clear venv", self.folder)
+        # Both runs share the environment to save time. pip installs a local folder again anyway.
+        shell(f"[ -d venv ] || '{sys.executable}' -m venv venv", self.folder)
         self.environment["PATH"] = f"{self.folder}/venv/bin:{self.environment['PATH']}"
 
     def save_cache(self, inputs):
