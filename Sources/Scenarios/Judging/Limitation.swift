@@ -22,7 +22,7 @@ package struct Limitation: Sendable, Equatable {
         static let cluster = Inputs(rawValue: 32)
     }
 
-    enum Answer {
+    enum Handling {
         /// The file is rejected before it runs, with this cure.
         case rejected(cure: String)
         /// The run notices it. These results of the series with these inputs are then inconclusive.
@@ -37,12 +37,12 @@ package struct Limitation: Sendable, Equatable {
 
     let name: String
     let difference: String
-    let answer: Answer
+    let handling: Handling
 
-    private init(_ name: String, _ difference: String, _ answer: Answer) {
+    private init(_ name: String, _ difference: String, _ handling: Handling) {
         self.name = name
         self.difference = difference
-        self.answer = answer
+        self.handling = handling
     }
 
     package static func == (a: Limitation, b: Limitation) -> Bool {
@@ -54,7 +54,7 @@ package struct Limitation: Sendable, Equatable {
 
     /// Returns the error for a file that would meet the limitation.
     func error(_ problem: String, field: String) -> FakeConsulError {
-        guard case .rejected(let cure) = answer else { return FakeConsulError(problem, field: field) }
+        guard case .rejected(let cure) = handling else { return FakeConsulError(problem, field: field) }
         return FakeConsulError("\(problem). \(cure)", field: field)
     }
 }

@@ -14,8 +14,8 @@ struct LimitationTests {
     @Test func limitationsPage_hasEveryLimit() throws {
         var tables: [[String]] = [[], [], [], [], []]
         for limitation in Limitation.all {
-            let (table, answer): (Int, String?) =
-                switch limitation.answer {
+            let (table, handling): (Int, String?) =
+                switch limitation.handling {
                 case .rejected(let cure): (0, cure)
                 case .obstacle: (1, nil)
                 case .noticed(let effect, _, _): (2, effect)
@@ -23,7 +23,7 @@ struct LimitationTests {
                 case .harmless(let reason): (4, reason)
                 }
             tables[table].append(
-                "| \(limitation.name) | \(limitation.difference) |" + (answer.map { " \($0). |" } ?? "")
+                "| \(limitation.name) | \(limitation.difference) |" + (handling.map { " \($0). |" } ?? "")
             )
         }
 

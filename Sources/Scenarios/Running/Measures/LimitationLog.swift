@@ -50,7 +50,7 @@ struct LimitationLog {
 
     private func gap(of encounter: LimitationEncounter, for inputs: Limitation.Inputs, in window: Window) -> Gap? {
         let period = encounter.period.map { ($0.lowerBound - origin)...($0.upperBound - origin) }
-        switch encounter.limitation.answer {
+        switch encounter.limitation.handling {
         case .obstacle where inputs.contains(.programs):
             let start = period?.lowerBound ?? .zero
             var gap = Gap(.failure, encounter)
