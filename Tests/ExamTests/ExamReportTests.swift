@@ -154,7 +154,8 @@ struct ExamReportTests {
     @Test func exitAtUnusualData_getsAdviceAboutTheData() throws {
         let report = try examine("no-port") { program in
             program.poll("GET /v1/health/service/web?passing") { response in
-                if response.json.elements.contains(where: { Int($0["Service"]?.text("Port") ?? "") ?? 0 == 0 }) {
+                let ports = response.json.elements.compactMap { $0["Service"]?.text("Port") }
+                if ports.contains("") || ports.contains("0") {
                     program.exit(1)
                 }
             }

@@ -447,9 +447,10 @@ final class ProgramSet {
 
         // A monitor's warm-up is part of its start.
         let isStarting = !run.hasBegun || scenario.isOutageTest && run.timeline.steps.isEmpty && !run.hasEnded
+        let laterPhase: ProgramExit.Phase = run.hasEnded ? .ended : .running
         let kind = ProgramExit(
             status: exit.status,
-            phase: isStarting ? .starting : run.hasEnded ? .ended : .running,
+            phase: isStarting ? .starting : laterPhase,
             isJob: program.isJob,
             restarts: program.restart.policy.restarts(afterStatus: Int(exit.status)),
             wasTerminated: wasTerminated,
