@@ -38,14 +38,7 @@ extension ExamReport {
 
         var id: ID { ID(rule: rule, testCases: testCases) }
 
-        /// The consequences in production, and the fix. Those of the rule `exits` assume an outage.
-        var explanation: (reason: String, advice: String) {
-            guard rule == .exits, cause?.isInData == true else { return (rule.reason, rule.advice) }
-            return (
-                "A single unusual entry in Consul stops all replicas of the program, and a restart doesn't help.",
-                "Accept every valid entry, or skip the entries that the program can't use."
-            )
-        }
+        var explanation: (reason: String, advice: String) { rule.explanation(of: cause) }
 
         /// Lower is worse. Broken locks and lost data come first, and then the bugs that need no fault.
         var rank: Int {
@@ -98,5 +91,16 @@ extension ExamReport {
             let isPermanent = needsNoFault || rule == .twoLeaders || rule == .failsInDeployments
             return isPermanent || symptom.testCases.allSatisfy(testCases.contains)
         }
+    }
+}
+
+extension ClientRule {
+    /// Returns the consequences of a violation in production, and its fix. Those of the rule `exits` assume an outage.
+    func explanation(of cause: ExamReport.Cause?) -> (reason: String, advice: String) {
+        guard self == .exits, cause?.isInData == true else { return (reason, advice) }
+        return (
+            "A single unusual entry in Consul stops all replicas of the program, and a restart doesn't help.",
+            "Accept every valid entry, or skip the entries that the program can't use."
+        )
     }
 }

@@ -119,13 +119,7 @@ extension ExamReport: CustomStringConvertible {
             let details = testCase.findings.filter { $0.severity != .notChecked }
                 .map { finding in
                     let cause = testCase.causes[finding.rule].map { $0.lines + [$0.command] } ?? []
-                    let (reason, advice) = Finding(
-                        rule: finding.rule,
-                        severity: finding.severity,
-                        message: finding.message,
-                        testCases: [testCase.name],
-                        cause: testCase.causes[finding.rule]
-                    ).explanation
+                    let (reason, advice) = finding.rule.explanation(of: testCase.causes[finding.rule])
                     let reference = "See " + finding.rule.documentation
                     let lines = ["\(finding.rule.name): \(finding.message)", reason, advice, reference]
                     return (lines + cause).joined(separator: "\n")

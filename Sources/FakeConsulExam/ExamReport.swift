@@ -276,9 +276,9 @@ package struct ExamReport: Sendable {
         let limit = notChecked.isEmpty ? "" : "; not checked: " + notChecked.map(\.rule.name).joined(separator: ", ")
         let names = abbreviated(bugs.map(\.rule.name).unique, to: 3, name: \.self)
         let summary = "\(counted(testCases.count, "test case")), \(detail)"
+        let headline = counted(bugs.count, "bug") + (names.isEmpty ? "" : " (\(names))")
         return Verdict(
-            violation: failed > 0
-                ? "\(counted(bugs.count, "bug"))\(names.isEmpty ? "" : " (\(names))"); \(summary)" : nil,
+            violation: failed > 0 ? "\(headline); \(summary)" : nil,
             gaps: [passed < verdicts.count ? summary : lackOfEffect, calibration.model.gap].compactMap { $0 },
             evidence: passed > 0 ? Verdict.Evidence(testCases.count, "test case", detail: detail + limit) : nil,
             otherwise: "no test case applies to the program, or could check its rule: select others"
