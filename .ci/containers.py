@@ -71,7 +71,7 @@ def built_variables(image, service):
         **pairs([image["ARG"]]),
         **pairs(build.get("args") if isinstance(build, dict) else None),
     }
-    return pairs([string.Template(image["ENV"]).substitute(arguments)])
+    return pairs([string.Template(line).substitute(arguments) for line in image["ENV"]])
 
 
 class Container:
