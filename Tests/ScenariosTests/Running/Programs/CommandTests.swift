@@ -9,6 +9,7 @@ import Testing
 /// The command after `--` is a job that may outlast the steps.
 struct ScenarioCommandTests {
     private static let blip = #"step { slow = "s3"  latency = "1ms"  for = "5s" } "#
+    private static let errors = #"step { at = "19s"  wire = { match = {}  action = "reset" }  for = "10s" }"#
 
     /// Starts a command, which writes a key every two seconds for a minute.
     private func start(_ text: String) throws -> ScriptedCommand {
@@ -39,7 +40,7 @@ struct ScenarioCommandTests {
     }
 
     @Test func loopThatFallsSilent_isInconclusive_becauseThereIsNoControlRun() throws {
-        let text = #"duration = "8m"  step { at = "20s"  fail = "no-leader"  for = "10s" } expect { rules = true }"#
+        let text = #"duration = "8m"  expect { rules = true } "# + Self.errors
         let command = try ScriptedCommand(in: Scenario(parsing: text))
         var request = try require(Request(method: "GET", target: "/v1/kv/a", headers: [], body: []))
         request.remoteAddress = "127.0.0.1:50000"
