@@ -47,6 +47,7 @@ extension XCTestCase {
     ///
     /// - Throws: `FakeConsulError` if the simulation cannot start, or if the caller is not on the main thread, where
     ///   XCTest runs synchronous tests.
+    @_disfavoredOverload  // Swift 6.2 prefers the overload with exactly one parameter, even for a call with `await`.
     @available(*, noasync, message: "await the call instead")
     public func startFakeConsul(_ options: FakeConsul.Options) throws -> FakeConsul {
         guard Thread.isMainThread else {
