@@ -60,6 +60,25 @@ public struct URL: Hashable, Sendable {
     public mutating func deleteLastPathComponent() {}
 }
 
+public struct URLRequest: Sendable {
+    public init(url: URL, timeoutInterval: Double = 60) {}
+    public var httpBody: Data?
+    public var httpMethod: String?
+    public mutating func setValue(_ value: String?, forHTTPHeaderField field: String) {}
+}
+
+public class URLResponse: NSObject, @unchecked Sendable {}
+
+public class HTTPURLResponse: URLResponse, @unchecked Sendable {
+    public var statusCode: Int {}
+    public func value(forHTTPHeaderField field: String) -> String? {}
+}
+
+public class URLSession: NSObject, @unchecked Sendable {
+    public class var shared: URLSession {}
+    public func data(for request: URLRequest) async throws -> (Data, URLResponse) {}
+}
+
 public class NSNumber: NSObject {
     public var intValue: Int {}
 }
