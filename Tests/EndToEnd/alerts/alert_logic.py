@@ -74,9 +74,7 @@ def copy_of_examples():
     """In the copy, the pipeline has the rules in rules.yml, and the default group_wait."""
     with tempfile.TemporaryDirectory() as folder:
         copy = shutil.copytree(EXAMPLES, pathlib.Path(folder, "alerts"))
-        edit(
-            copy / "pipeline/prometheus.yml", "../../../docs/alerts/consul-alerts.yml", "rules.yml"
-        )
+        edit(copy / "pipeline/prometheus.yml", "../../docs/alerts/consul-alerts.yml", "rules.yml")
         edit(copy / "pipeline/alertmanager.yml", "group_wait: 20s", "group_wait: 30s")
         yield copy
 
