@@ -56,7 +56,7 @@ class Channel {
 
     /// Closes the channel with the program's bytes unread, so that `poll` reports an error.
     final func closeWithError() {
-        TracedProgram.spawnLock { _ in closeDescriptor(descriptor) }
+        ChildProcess.spawnLock { _ in closeDescriptor(descriptor) }
         descriptor = -1
         close()
     }

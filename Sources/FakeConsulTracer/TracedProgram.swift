@@ -40,9 +40,6 @@ final class TracedProgram: ProgramHandle {
     /// The pipe of its latest write.
     private weak var latestPipe: OutputChannel?
 
-    /// Held while a new child has copies of the descriptors of all runs, which would delay the effect of closing one.
-    static let spawnLock = Locked(())
-
     init(_ launch: ProgramLaunch, random: SeededRandom, tracer: Tracer) {
         self.launch = launch
         self.random = random
@@ -82,7 +79,7 @@ final class TracedProgram: ProgramHandle {
 
             var status: Int32 = 0
             let filter = launch.isMonitor ? SeccompFilter.codeForMonitors : SeccompFilter.code
-            let id = Self.spawnLock { _ in
+            let id = ChildProcess.spawnLock { _ in
                 tracer_spawn(
                     kernel.namespace?.handle,
                     Tracer.workingFolder,

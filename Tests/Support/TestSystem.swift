@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsul
 import FakeConsulLibC
 import Foundation
 
@@ -67,8 +68,10 @@ public enum TestSystem {
         let arguments = words.map { strdup($0) }
         defer { arguments.forEach { free($0) } }
         var (child, status): (pid_t, Int32) = (0, 1)
-        guard posix_spawn(&child, "/bin/sh", nil, nil, arguments + [nil], [nil]) == 0 else { return false }
-        while waitpid(child, &status, 0) < 0, errno == EINTR {}
+        ChildProcess.spawnLock { _ in
+            guard posix_spawn(&child, "/bin/sh", nil, nil, arguments + [nil], [nil]) == 0 else { return }
+            while waitpid(child, &status, 0) < 0, errno == EINTR {}
+        }
         return permitsTracing && status == 0
     }()
     #else

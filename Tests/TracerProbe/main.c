@@ -644,6 +644,17 @@ PROBE(network_timeouts) {
 PROBE(look_up) { CHECK(getaddrinfo(parameter, NULL, NULL, &(struct addrinfo *){0}) == 0); }
 PROBE(refused) { CHECK(FAILS(connected(SOCK_STREAM, atoi(parameter)), ECONNREFUSED)); }
 
+PROBE(many_refusals) {
+    close(listening());
+    struct sockaddr_in address = local(80);
+    for (int round = 0; round < 200; round++) {
+        struct pollfd entry = {socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0), POLLOUT};
+        CHECK(FAILS(connect(entry.fd, ADDRESS(address)), EINPROGRESS));
+        CHECK(poll(&entry, 1, 0) == 1 && entry.revents & POLLERR);
+        close(entry.fd);
+    }
+}
+
 PROBE(refused_unix) {
     struct sockaddr_un address = {AF_UNIX};
     strncpy(address.sun_path, parameter, sizeof address.sun_path - 1);

@@ -45,6 +45,19 @@ struct TracerTests {
         expectEqual(TracedRun.runScript("\(probe) \(name)"), "ok")
     }
 
+    /// A new child has copies of all our descriptors, including the one whose closing tells the program of a refusal.
+    @Test func refusal_arrivesAtOnce_whileAnotherThreadStartsCommands() {
+        let isRunning = Locked(true)
+        defer { isRunning { $0 = false } }
+        Threads.start {
+            while isRunning({ $0 }), let child = try? ChildProcess(inForeground: ["/bin/true"], environment: []) {
+                while waitpid(child.id, nil, 0) < 0, errno == EINTR {}
+            }
+        }
+
+        expectEqual(TracedRun.runScript("\(probe) many_refusals"), "ok")
+    }
+
     @Test func loopThatChecksASocket_letsTheClockMove() {
         expect(TracedRun.runScript("\(probe) busy_wait"), contains: "ok\nthe program checks a socket in a loop")
     }

@@ -5,6 +5,7 @@
 
 #if defined(__linux__)
 #include <errno.h>
+#include <fcntl.h>
 #include <stdbool.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
@@ -65,6 +66,11 @@ static inline unsigned char fake_consul_thread_state(int file) {
 /* accept4 hides behind a macro that the importer does not set. */
 static inline int fake_consul_accept(int listener, struct sockaddr *address, socklen_t *length) {
     return (int)syscall(SYS_accept4, listener, address, length, SOCK_NONBLOCK | SOCK_CLOEXEC);
+}
+
+/* pipe2 hides behind the same macro. */
+static inline int fake_consul_pipe(int *ends) {
+    return (int)syscall(SYS_pipe2, ends, O_CLOEXEC);
 }
 
 /* Opens a socket that reports each TCP socket of this machine that is destroyed, for IPv4 and IPv6. The numbers are in

@@ -30,7 +30,7 @@ final class Namespace {
 
     init(_ kinds: Kinds, in parent: Namespace? = nil) throws(IOError) {
         var handle: OpaquePointer?
-        let error = TracedProgram.spawnLock { _ in tracer_open_namespace(parent?.handle, kinds.rawValue, &handle) }
+        let error = ChildProcess.spawnLock { _ in tracer_open_namespace(parent?.handle, kinds.rawValue, &handle) }
         guard let handle else { throw IOError("clone: " + SystemError(error).message) }
 
         self.handle = handle

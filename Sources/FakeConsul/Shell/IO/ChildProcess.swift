@@ -7,6 +7,9 @@ package struct ChildProcess {
     /// The pipe with the command's output, which the caller must close. -1 if the command inherits our output.
     package let output: Int32
 
+    /// Held while a new child has copies of all our descriptors, which would delay the effect of closing one.
+    package static let spawnLock = Locked(())
+
     /// Starts a command in its own process group. Its stdin is empty, and its stdout and stderr go to one pipe.
     ///
     /// - Parameters:
@@ -187,10 +190,34 @@ package struct ChildProcess {
         }
 
         var id: pid_t = 0
-        let code = posix_spawn(&id, path, &actions, &attributes, argv + [nil], variables + [nil])
+        let code = spawnLock { _ in
+            waitingForExec { posix_spawn(&id, path, &actions, &attributes, argv + [nil], variables + [nil]) }
+        }
         guard code == 0 else { throw IOError("fork/exec \(path): \(SystemError(code).message)") }
         return id
     }
+
+    /// Starts a child, and waits until its `exec` has closed its copies of our descriptors. On Linux, `posix_spawn`
+    /// returns before that.
+    ///
+    /// - Returns: zero, or an error number.
+    private static func waitingForExec(_ spawn: () -> Int32) -> Int32 {
+        do throws(SystemError) {
+            let (reader, writer) = try Sockets.pipe()
+            defer { closeDescriptor(reader) }
+
+            let code = spawn()
+            closeDescriptor(writer)
+            var hangUp = pollfd(fd: reader, events: Int16(POLLIN), revents: 0)
+            while poll(&hangUp, 1, maxExecMilliseconds) < 0, errno == EINTR {}
+            return code
+        } catch {
+            return error.code
+        }
+    }
+
+    /// Other code in the user's process may fork meanwhile, and its child may keep the pipe open.
+    private static let maxExecMilliseconds: Int32 = 10_000
 }
 
 package enum Environment {

@@ -120,11 +120,7 @@ package enum Sockets {
     /// Opens a pipe. Child processes do not inherit it, and reading never blocks.
     package static func pipe(blocksWriter: Bool = false) throws(SystemError) -> (reader: Int32, writer: Int32) {
         var ends: [Int32] = [-1, -1]
-        guard FakeConsulLibC.pipe(&ends) == 0 else { throw .last }
-
-        for end in ends {
-            _ = fcntl(end, F_SETFD, FD_CLOEXEC)
-        }
+        guard Platform.pipe(&ends) == 0 else { throw .last }
 
         for end in ends.dropLast(blocksWriter ? 1 : 0) {
             _ = fcntl(end, F_SETFL, O_NONBLOCK)

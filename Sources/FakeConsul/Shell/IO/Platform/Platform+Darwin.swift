@@ -72,6 +72,16 @@ package enum Platform {
         prepared(FakeConsulLibC.accept(listener, address, length))
     }
 
+    /// Opens a pipe that child processes do not inherit.
+    static func pipe(_ ends: inout [Int32]) -> Int32 {
+        guard FakeConsulLibC.pipe(&ends) == 0 else { return -1 }
+
+        for end in ends {
+            _ = fcntl(end, F_SETFD, FD_CLOEXEC)
+        }
+        return 0
+    }
+
     /// Returns false, because only `URLSession` on Linux needs this.
     static func makeUnwritable(_ descriptor: Int32, peer: Int32) -> Bool {
         false

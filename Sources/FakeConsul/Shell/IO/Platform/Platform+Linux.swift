@@ -88,6 +88,11 @@ package enum Platform {
         fake_consul_accept(listener, address, length)
     }
 
+    /// Opens a pipe that child processes do not inherit, even if another thread is starting one.
+    static func pipe(_ ends: inout [Int32]) -> Int32 {
+        fake_consul_pipe(&ends)
+    }
+
     /// Makes a TCP socket unwritable, by queueing a byte that is not sent at once. Returns false if none was queued.
     ///
     /// - Parameter peer: the other end. A late acknowledgement from it would send the byte.
