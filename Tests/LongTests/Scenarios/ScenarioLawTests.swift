@@ -17,8 +17,9 @@ struct ScenarioLawTests {
         return names.filter { $0.hasSuffix(".hcl") && $0 != "monitor.hcl" }.sorted().map { folder + "/" + $0 }
     }
 
+    /// Without namespaces, a seed may not repeat.
     private static let canRunExamples =
-        TestSystem.permitsTracing
+        TestSystem.permitsNamespaces
         && ["python3", "promtool", "prometheus-alertmanager"].allSatisfy(TestSystem.hasProgram)
 
     @Test(arguments: Scenario.names)
@@ -26,7 +27,7 @@ struct ScenarioLawTests {
         try Laws(Scenario(named: name), seed: Effort.seeds(1).lowerBound).check()
     }
 
-    @Test(.enabled(if: canRunExamples, "needs tracing, Python and Prometheus"), arguments: examples)
+    @Test(.enabled(if: canRunExamples, "needs namespaces, Python and Prometheus"), arguments: examples)
     func example_followsTheLaws(path: String) throws {
         var laws = try Laws(Scenario(contentsOf: SourceFile.path(of: path)), seed: Effort.seeds(1).lowerBound)
         laws.isExact = path != "Examples/alerts/prometheus.hcl"
