@@ -35,6 +35,7 @@ sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 import tracing
 
 BINARY = os.path.abspath(sys.argv[1])
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 SOURCES = pathlib.Path(__file__).resolve().with_suffix("")
 LANGUAGES = os.environ.get("LANGUAGES", "node,java,go,python,swift").split(",")
 LOAD_RUNS = int(os.environ.get("LOAD_RUNS", 200))
@@ -98,16 +99,11 @@ def expect(condition, message):
         raise Failure(message)
 
 
-def install_go(folder):
+def install_go():
     """Returns the Go command that Integrations/test-go uses too, or None if it is unavailable."""
-    cache = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache")
-    toolchain = cache / "fake-consul" / f"go-{GO_VERSION}"
-    go = toolchain / "bin" / "go"
-    if not go.exists():
-        create = ["timeout", "600", "micromamba", "create", "--quiet", "--yes"]
-        places = ["--root-prefix", folder / "cache", "--prefix", toolchain]
-        subprocess.run([*create, *places, "--channel", "conda-forge", f"go-nocgo={GO_VERSION}"])
-    return shutil.which(go)
+    command = [ROOT / "Integrations/install-toolchain", "go-nocgo", GO_VERSION]
+    result = subprocess.run(command, stdout=subprocess.PIPE, text=True)
+    return pathlib.Path(result.stdout.strip(), "bin/go") if result.returncode == 0 else None
 
 
 def build(language, folder):
@@ -123,7 +119,7 @@ def build(language, folder):
     if language == "swift" and shutil.which("swiftc"):
         subprocess.check_call(["swiftc", "-o", output, SOURCES / "Poller.swift"])
         return [output]
-    if language == "go" and (go := install_go(folder)):
+    if language == "go" and (go := install_go()):
         environment = os.environ | {"GOTOOLCHAIN": "local", "GOFLAGS": "", "CGO_ENABLED": "0"}
         subprocess.check_call([go, "build", "-o", output, SOURCES / "election.go"], env=environment)
         return [output]
