@@ -4,8 +4,9 @@
 
 usage: stock_daemons.py BINARY
 
-Each must pass without a warning, and leave nothing behind on the computer, even if fake-consul is killed. This needs
-root. Each daemon that has a user of its own also runs in a fake-consul of that user.
+Each must pass without a warning, except about its CPU time, and leave nothing behind on the computer, even if
+fake-consul is killed. This needs root. Each daemon that has a user of its own also runs in a fake-consul of
+that user.
 """
 
 import glob
@@ -24,6 +25,8 @@ import tracing
 from simulated_cluster import wait_for
 
 PASSED, INCONCLUSIVE = 0, 3
+# The only warning that depends on the speed of the computer.
+SLOW_COMPUTER = "(limitation: computing takes no time)"
 POSTGRES = pathlib.Path(max(glob.glob("/etc/postgresql/*"), default="missing")).name
 
 # The user that can start the daemon on a real machine, its command, and a probe's command that writes and reads.
@@ -71,6 +74,8 @@ def scenario(name, is_root, *lines):
         probe = f"setpriv --reuid postgres {probe}"
     return "\n".join(
         [
+            # At other times of the day, cron would run the jobs of whatever packages the computer has.
+            'start_time = "2030-01-02T12:01:00Z"',
             f'program "daemon" {{ command = {json.dumps(command)}  replicas = 2  {fields} }}',
             f'probe "works" {{ of = "daemon"  command = {json.dumps(probe)}  rate = "6/m" }}',
             'step "reboot" { at = "15s"  crash = "machine:daemon-1"  for = "5s" }',
@@ -131,7 +136,8 @@ def check_daemon(folder, name, user):
     output = process.communicate()[0]
     print(f"{name} as {user}: exit status {process.returncode}", flush=True)
     assert process.returncode == PASSED, output
-    assert "Warning" not in output, output
+    warnings = [line for line in output.splitlines() if "Warning" in line]
+    assert all(SLOW_COMPUTER in line for line in warnings), output
     check_cleanup(folder, before)
 
 
