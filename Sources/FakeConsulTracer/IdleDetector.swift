@@ -15,7 +15,11 @@ import FakeConsulLibC
 struct IdleDetector {
     /// The thread that is most likely to be busy.
     var suspect: Tracee?
+    /// The CPU time that the tracer has used between two waits without any activity. It grows with the machine's load.
+    private(set) var pollingTime = Duration.zero
 
+    /// The tracer's CPU time at its latest wait; nil after activity.
+    private var lastWait: Duration?
     private var skippedYields = 0
     private var pause = minPause
     private var childSignal = blockChildSignal()
@@ -59,6 +63,7 @@ struct IdleDetector {
     mutating func recordActivity(of thread: Tracee?) {
         suspect = thread
         pause = Self.minPause
+        lastWait = nil
     }
 
     /// Gives the CPU to a thread that was just resumed, which is cheaper than a timer. On a busy machine, others
@@ -74,6 +79,10 @@ struct IdleDetector {
 
     /// Lets the threads run until one stops, or for a moment. The kernel doesn't report when one falls asleep.
     mutating func wait() {
+        let time = Self.time(of: CLOCK_THREAD_CPUTIME_ID)
+        pollingTime += time - (lastWait ?? time)
+        lastWait = time
+
         var timeout = timespec(tv_sec: 0, tv_nsec: pause)
         if sigtimedwait(&childSignal, nil, &timeout) < 0 {
             pause = min(pause * 2, Self.maxPause)

@@ -410,7 +410,9 @@ final class Tracer: ProgramHost {
         }
         guard now - checkedAt > .milliseconds(100) else { return }
 
-        let clocks = IdleDetector.cpuTime(of: threads) + IdleDetector.time(of: CLOCK_THREAD_CPUTIME_ID)
+        // The tracer does most of the work of a program that makes many system calls.
+        let tracingTime = IdleDetector.time(of: CLOCK_THREAD_CPUTIME_ID) - idleDetector.pollingTime
+        let clocks = IdleDetector.cpuTime(of: threads) + tracingTime
         busy = (time + max(.zero, clocks - (earlierClocks ?? clocks)), now, clocks)
         busyProgram = idleDetector.suspect?.program ?? busyProgram
         if time.milliseconds / 100 != (busy?.time ?? time).milliseconds / 100 {

@@ -34,6 +34,29 @@ struct TracerTests {
         let numbers = SystemCall.all.map(\.number) + others.map(Int.init)
         expectEqual(numbers.sorted(), Array(0...336) + Array(424...469))
     }
+
+    /// On a busy machine, the tracer can poll for a minute while a program waits for the CPU. That is no computation.
+    @Test func pollingTime_coversRepeatedWaits_butNoActivity() throws {
+        // A detector changes the affinity and the signal mask of its thread.
+        let results = Threads.map([0]) { processor -> (waited: Duration, counted: Duration, afterActivity: Duration)? in
+            guard var detector = try? IdleDetector(processor: processor) else { return nil }
+
+            detector.wait()
+            let start = IdleDetector.time(of: CLOCK_THREAD_CPUTIME_ID)
+            detector.wait()
+            let waited = IdleDetector.time(of: CLOCK_THREAD_CPUTIME_ID) - start
+            detector.wait()
+            let counted = detector.pollingTime
+
+            detector.recordActivity(of: nil)
+            detector.wait()
+            return (waited, counted, detector.pollingTime)
+        }
+
+        let times = try require(results[0])
+        expect(times.counted >= times.waited)
+        expectEqual(times.afterActivity, times.counted)
+    }
     #endif
 
     @Test(arguments: [
