@@ -16,7 +16,7 @@ struct SyslogTests {
         let first = try Sockets.open(address.family, .datagram)
         try Sockets.bind(first, to: address)
         let syslog = try Syslog(facility: "local3", paths: [path])
-        closeDescriptor(first)
+        closeBoundSocket(first)
         try Files.remove(path)
 
         let second = try Sockets.open(address.family, .datagram)

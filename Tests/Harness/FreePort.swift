@@ -11,7 +11,7 @@ private let unusedPorts = Locked((UInt16(10_000)..<16_000).shuffled())
 func freePort() throws -> UInt16 {
     while let port = unusedPorts({ $0.popLast() }) {
         if let descriptor = try? ListenAddress.tcp(ip: "127.0.0.1", port: port).open() {
-            closeDescriptor(descriptor)
+            closeBoundSocket(descriptor)
             return port
         }
     }

@@ -38,7 +38,7 @@ struct InstancePortTests {
         )
         await expectError(.startFailed) { try await consul.inject(.scale("web", to: 2)) }
 
-        closeDescriptor(listener)
+        closeBoundSocket(listener)
         try await consul.inject(.scale("web", to: 2))
         try await consul.advance(by: .seconds(30))
         expectEqual(await consul.instances.map(\.health), [.passing, .passing])

@@ -267,6 +267,7 @@ final class DNSDatagrams: ReadinessHandler {
             return
         }
         isClosed = true
-        server.loop.close(descriptor)
+        server.loop.unwatch(descriptor)
+        closeBoundSocket(descriptor)
     }
 }

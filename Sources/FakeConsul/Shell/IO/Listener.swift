@@ -83,7 +83,8 @@ package final class Listener: ReadinessHandler {
 
         isClosed = true
         closeFiller()
-        loop.close(descriptor)
+        loop.unwatch(descriptor)
+        closeBoundSocket(descriptor)
 
         if case .unix(let path, _) = address {
             unlink(path)
@@ -125,4 +126,11 @@ package final class Listener: ReadinessHandler {
 /// Calls the system's `close`. Needed in types that have their own `close`.
 package func closeDescriptor(_ descriptor: Int32) {
     _ = close(descriptor)
+}
+
+/// Closes a socket whose address must be free, and refuse clients, when this returns.
+///
+/// A command that another thread is starting has a copy of the descriptor, so this waits for its `exec`.
+package func closeBoundSocket(_ descriptor: Int32) {
+    ChildProcess.spawnLock { _ in closeDescriptor(descriptor) }
 }

@@ -230,7 +230,7 @@ package final class Host {
         listeners.closeAll()
 
         if instanceAddressLock >= 0 {
-            closeDescriptor(instanceAddressLock)
+            closeBoundSocket(instanceAddressLock)
         }
 
         loop.remove(self)

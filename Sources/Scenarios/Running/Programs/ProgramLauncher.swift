@@ -129,7 +129,7 @@ package final class ProgramLauncher {
         else {
             return false
         }
-        defer { closeDescriptor(descriptor) }
+        defer { closeBoundSocket(descriptor) }
         return (try? Sockets.bind(descriptor, to: address)) != nil
     }
 }

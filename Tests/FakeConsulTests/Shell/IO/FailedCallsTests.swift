@@ -28,7 +28,7 @@ struct FailedCallsTests {
         let address = try require(SocketAddress(boundTo: listener))
         var connected: TestClient? = try TestClient(to: address)
         try TestClient(acceptedBy: listener).reset()
-        closeDescriptor(listener)
+        closeBoundSocket(listener)
         expectEqual(connected?.isReset(), true)
 
         connected = nil

@@ -30,4 +30,26 @@ struct ListenerTests {
 
         listener.close()
     }
+
+    /// A new child has copies of all our descriptors. They would take a client's bytes, and keep the port in use.
+    @Test func closedPort_isFreeAtOnce_whileAnotherThreadStartsCommands() throws {
+        let isRunning = Locked(true)
+        defer { isRunning { $0 = false } }
+        Threads.start {
+            let environment = Environment.all
+            while isRunning({ $0 }), let child = try? ChildProcess(inForeground: ["true"], environment: environment) {
+                while waitpid(child.id, nil, 0) < 0, errno == EINTR {}
+            }
+        }
+
+        // DNS has both kinds of socket.
+        let server = DNSServer(loop: makeEventLoop(), random: SeededRandom(seed: 1)) { _, _, _, _, _ in }
+        defer { server.closeAll() }
+
+        let port = try freePort()
+        for _ in 0..<2_000 {
+            try expectEqual(server.listen(ip: "127.0.0.1", port: port, as: ListenerID(0)), port)
+            server.close(ListenerID(0))
+        }
+    }
 }
