@@ -109,10 +109,6 @@ struct TracerTests {
         try TracedRun.selfTest()
     }
 
-    @Test func orphan_isReaped() {
-        expectEqual(TracedRun.runScript("id=$(sleep 1 >&- & echo $!); sleep 2; test -e /proc/$id || echo gone"), "gone")
-    }
-
     @Test func procFolder_hasTheIDsThatAProgramSees() {
         expectEqual(TracedRun.runScript("sleep 9 & sleep 1; cat /proc/$!/comm"), "sleep")
     }

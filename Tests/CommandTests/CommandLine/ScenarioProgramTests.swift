@@ -68,6 +68,17 @@ struct ScenarioProgramTests {
         expectEqual(outcome.verdict, .passed, "\(outcome)")
     }
 
+    /// Without namespaces, only the command adopts orphans. In our own process, this would test the system's process 1.
+    @Test func orphan_isReaped() async throws {
+        let text = """
+            program "app" { command = "id=$(sleep 1 >&- & echo $!); sleep 2; test -e /proc/$id || echo gone; exec sleep 999" }
+            probe "gone" { of = "app"  output = "gone" }
+            expect { always = "passing of gone = 1" }
+            """
+        let outcome = try await run(text)
+        expectEqual(outcome.verdict, .passed, "\(outcome)")
+    }
+
     @Test func token_isHidden_inEachFormat() async throws {
         write(
             #"token = "s3cret-one"  program "app" { command = "sleep 10; echo $CONSUL_HTTP_TOKEN; exit 1" }"#,
