@@ -29,7 +29,7 @@ jobs:
       image: swift:6.3-bookworm
       # The tests of the image, of the artifacts and with Swift 6.2 create namespaces and mounts.
       options: --privileged
-    timeout-minutes: 180
+    timeout-minutes: 360
     env:
       OPTION: ${{ (inputs.release || github.event_name == 'schedule') && '--release' || '' }}
     steps:
