@@ -204,35 +204,6 @@ struct FakeConsulAdvanceTests {
         }
     }
 
-    /// Like `URLSession` on Linux, the client keeps a source for its writable socket until it has a response.
-    @Test(.enabled(if: TestSystem.isLinux)) func clock_isApproximate_whileDispatchSpinsOnASocket() async throws {
-        try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
-            let notes = Locked<[String]>([])
-            await consul.run { $0.host.clock.clients.printNote = { note in notes { $0.append(note) } } }
-            let (clock, start) = (consul.clock, consul.now)
-
-            let server = Task {
-                let client = try TestClient(port: TestClient.port(of: consul.address))
-                let (ends, end) = AsyncStream<Void>.makeStream()
-                let source = DispatchSource.makeWriteSource(fileDescriptor: client.descriptor)
-                source.setEventHandler {}
-                source.setCancelHandler { end.finish() }
-                source.activate()
-
-                try? await clock.sleep(for: .seconds(4))
-                let time = clock.now - start
-                source.cancel()
-                for await _ in ends {}
-                return withExtendedLifetime(client) { time }
-            }
-            defer { server.cancel() }
-
-            try await consul.advance(by: .seconds(10))
-            try await expectEqual(server.value, .seconds(4))
-            expect(notes { $0 }.joined(), hasPrefix: "the clock is approximate, because Dispatch spins")
-        }
-    }
-
     @Test(.enabled(if: TestSystem.isLinux)) func clock_waitsForAChildProcess_thatATickHasStarted() async throws {
         try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
             let (clock, start) = (consul.clock, consul.now)
@@ -450,6 +421,39 @@ struct FakeConsulAdvanceTests {
         } _: { consul in
             try await consul.advance(by: .seconds(11))
             try await expectEqual(check(in: consul).status, .passing)
+        }
+    }
+}
+
+/// While Dispatch spins, every manual clock of the process is approximate, so no other live test may run beside these.
+@Suite(.live.last)
+struct ApproximateClockTests {
+    /// Like `URLSession` on Linux, the client keeps a source for its writable socket until it has a response.
+    @Test(.enabled(if: TestSystem.isLinux)) func clock_isApproximate_whileDispatchSpinsOnASocket() async throws {
+        try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
+            let notes = Locked<[String]>([])
+            await consul.run { $0.host.clock.clients.printNote = { note in notes { $0.append(note) } } }
+            let (clock, start) = (consul.clock, consul.now)
+
+            let server = Task {
+                let client = try TestClient(port: TestClient.port(of: consul.address))
+                let (ends, end) = AsyncStream<Void>.makeStream()
+                let source = DispatchSource.makeWriteSource(fileDescriptor: client.descriptor)
+                source.setEventHandler {}
+                source.setCancelHandler { end.finish() }
+                source.activate()
+
+                try? await clock.sleep(for: .seconds(4))
+                let time = clock.now - start
+                source.cancel()
+                for await _ in ends {}
+                return withExtendedLifetime(client) { time }
+            }
+            defer { server.cancel() }
+
+            try await consul.advance(by: .seconds(10))
+            try await expectEqual(server.value, .seconds(4))
+            expect(notes { $0 }.joined(), hasPrefix: "the clock is approximate, because Dispatch spins")
         }
     }
 }
