@@ -3,9 +3,8 @@
 """Tests Examples/alerts with a silent and a noisy twin of each, and checks that
 `alerts test` gives the same table for rule files as for the real Prometheus with Alertmanager.
 
-usage: alert_logic.py BINARY [all]
+usage: alert_logic.py BINARY
 
-Without `all`, it compares only two outages, with one seed and the recommended rules.
 Needs Debian's packages prometheus and prometheus-alertmanager.
 """
 
@@ -24,7 +23,6 @@ import tracing
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 EXAMPLES = ROOT / "Examples/alerts"
 BINARY = sys.argv[1]
-IS_COMPLETE = sys.argv[2:] == ["all"]
 
 # The scenario, the file to edit, the edit, and a part of the first expectation that must fail.
 TWINS = [
@@ -98,9 +96,7 @@ def check_examples():
 
 def check_agreement(rules, misses):
     flags = ["-exporter", "-disable-hostname", "-severity=critical"]
-    seeds = [] if IS_COMPLETE else ["-seed=1"]
-    only = [] if IS_COMPLETE else ["-only=dead-server,election"]
-    simulated = run("alerts", "test", rules, *flags, *seeds)["outages"]
+    simulated = run("alerts", "test", rules, *flags)["outages"]
     assert len(simulated) == 11
     for ours in simulated:
         verdict = "failed" if ours["outage"] in misses else "passed"
@@ -108,9 +104,9 @@ def check_agreement(rules, misses):
 
     with copy_of_examples() as folder:
         shutil.copy(rules, folder / "rules.yml")
-        real = run("alerts", "test", folder / "pipeline/monitor.hcl", "-seed=1", *only)["outages"]
+        real = run("alerts", "test", folder / "pipeline/monitor.hcl", "-seed=1")["outages"]
 
-    assert len(real) == (11 if IS_COMPLETE else 3)
+    assert len(real) == 11
     for theirs in real:
         ours = next(row for row in simulated if row["outage"] == theirs["outage"])
         subject = f"{rules.name} in {ours['outage']}"
@@ -192,8 +188,7 @@ def check_warning_of_a_range_beyond_the_warm_up():
 
 
 def check_pipeline():
-    only = [] if IS_COMPLETE else ["-only=critical-service,deployment", "-warm-up=1m"]
-    report = run("alerts", "test", EXAMPLES / "pipeline/monitor.hcl", "-seed=1", *only)
+    report = run("alerts", "test", EXAMPLES / "pipeline/monitor.hcl", "-seed=1")
     expect(report["verdict"] == "passed", "the pipeline", report)
     for row in report["outages"]:
         # That leaves a scrape interval and an evaluation interval until the deadline.
@@ -270,6 +265,6 @@ check_broken_configurations()
 check_report_of_real_prometheus()
 check_slow_rules_in_real_prometheus()
 check_warning_of_a_range_beyond_the_warm_up()
-for path, missed in list(MISSES.items())[: None if IS_COMPLETE else 1]:
+for path, missed in MISSES.items():
     check_agreement(ROOT / path, missed)
 sys.exit("\n".join(problems) or None)

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: MIT
 """Saves the bugs of faulty programs as scenarios, which must fail until the bug is fixed.
 
-usage: exam_scenarios.py BINARY [all | NAME...]
+usage: exam_scenarios.py BINARY [NAME...]
 
-The programs are those of exam_verdicts.py and exam_program.py. By default, one of each kind runs.
+The programs are those of exam_verdicts.py and exam_program.py. By default, all of them run.
 At least four of five bugs must get a scenario, and each of those scenarios must be right.
 """
 
@@ -22,16 +22,6 @@ import tracing
 from exam_verdicts import BINARY, FAIL, IMITATE, IMITATIONS, PASS, Case
 
 MAX_LINES = 15
-DEFAULT_NAMES = [
-    "leads-while-unreachable",
-    "ignores-new-keys",
-    "ignores-node-address",
-    "count-forgets",
-    "sends-no-token",
-    "one-only",
-    "sticks",
-    "reads-on-demand",
-]
 
 CALLER = shlex.join([sys.executable, str(IMITATIONS.with_name("exam_program.py"))])
 # The test case that shows each bug of exam_program.py.
@@ -114,7 +104,7 @@ def check(case, folder):
 
 def main():
     cases = {case.name: case for case in CASES}
-    names = list(cases) if sys.argv[2:] == ["all"] else sys.argv[2:] or DEFAULT_NAMES
+    names = sys.argv[2:] or list(cases)
     if not set(names) <= set(cases):
         sys.exit(f"{__doc__}\nNames: {', '.join(cases)}")
     if not tracing.is_permitted():
