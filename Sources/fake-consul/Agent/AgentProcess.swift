@@ -93,6 +93,7 @@ final class AgentProcess {
 
         host.world.seedDataSummary.forEach(ConfigurationLoader.printSeedNote)
         warnAboutRealConsulFiles()
+        warnAboutDroppedRecords()
         host.onListen = { [weak self] in self?.register() }
         register()
     }
@@ -110,20 +111,16 @@ final class AgentProcess {
         on loop: EventLoop
     ) throws(IOError) -> Host {
         var nodeIDs: [String] = []
-        var directories: [Int: DataDirectory] = [:]
+        let paths = cluster.members.map { cluster.configuration(of: $0, from: configuration).identity.dataDirectory }
+        let numbers = paths.indices.filter { !configuration.isDevMode && !paths[$0].isEmpty }
+        let directories = Dictionary(
+            uniqueKeysWithValues: zip(numbers, try DataDirectory.open(numbers.map { paths[$0] }))
+        )
         for member in cluster.members {
             let hostID =
                 cluster.isSingleAgent && !configuration.identity.disableHostNodeID ? ConfigurationLoader.nodeID : nil
             let newID = hostID ?? cluster.generatedNodeID(of: member)
-            let path = cluster.configuration(of: member, from: configuration).identity.dataDirectory
-            guard !configuration.isDevMode, !path.isEmpty else {
-                nodeIDs.append(newID)
-                continue
-            }
-
-            let directory = try DataDirectory(path)
-            nodeIDs.append(try directory.nodeID(orNew: { newID }))
-            directories[member.number] = directory
+            nodeIDs.append(try directories[member.number]?.nodeID(orNew: { newID }) ?? newID)
         }
 
         var plan = WorldPlan(configuration, seed: seed, nodeIDs: nodeIDs)
@@ -158,6 +155,16 @@ final class AgentProcess {
             }
             let message = "Ignoring state from a real Consul agent in the data directory; it is left unchanged"
             writeLog(.warn, message, ["files": files.joined(separator: " ")], at: agent)
+        }
+    }
+
+    private func warnAboutDroppedRecords() {
+        for agent in host.plan.agents.indices {
+            guard let directory = host.directory(of: agent), directory.droppedLogBytes > 0 else { continue }
+
+            let message = "The end of the Raft log was incomplete, and its writes are lost"
+            let size = String(directory.droppedLogBytes)
+            writeLog(.warn, message, ["path": directory.path + "/raft/log", "dropped_bytes": size], at: agent)
         }
     }
 

@@ -26,6 +26,11 @@ extension Subcommand {
         }
 
         let recording = try Recording(path: path)
+        // The list comes first, because this release may be unable to simulate the recorded cluster.
+        if recording.isOfOtherRelease {
+            printInputs(of: recording, upTo: limit)
+        }
+
         let replay = try Replay(recording)
         Terminal.print("Replaying \(path): \(replay.summary)")
         if recording.isOfCopy {
@@ -34,6 +39,10 @@ extension Subcommand {
 
         let recorder = replay.recordTimeline()
         try run(replay, upTo: limit, text: call.values["until-trace"], rate: rate)
+
+        if replay.difference != nil, !recording.isOfOtherRelease {
+            printInputs(of: recording, upTo: limit)
+        }
 
         recorder.timeline.lines.forEach(Terminal.print)
         if rate == nil, call.values["until-trace"] != nil {
@@ -70,6 +79,10 @@ extension Subcommand {
         }
 
         try call.requirePass(verdict)
+    }
+
+    private static func printInputs(of recording: Recording, upTo limit: Duration?) {
+        Terminal.print((["Recorded inputs:"] + recording.inputLines(upTo: limit)).joined(separator: "\n  "))
     }
 
     /// Steps through the replay until it reaches the time limit, or an event that contains `text`.

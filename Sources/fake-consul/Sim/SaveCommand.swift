@@ -61,11 +61,12 @@ private enum SaveCommand {
     private static func earlierFiles(in folder: String) throws -> [String] {
         let present = try Files.names(in: folder).filter { !$0.hasPrefix(".") }
         let list = try Files.read(folder + "/" + ConfigurationLoader.savedFileList, limit: 1 << 10)
-        let own = String(decoding: list ?? [], as: UTF8.self).split(separator: "\n").map { String($0) }
+        let listed: [String]? = list.map { String(decoding: $0, as: UTF8.self).split(separator: "\n").map(String.init) }
+        let own = listed ?? UnlistedSave.files(in: folder)
 
         // A saved folder may have got files that are never loaded, such as a README.
-        let relevant = list == nil ? present : try ConfigurationLoader.seedFileNames(at: folder)
-        let others = relevant.filter { !own.contains($0) || !names.contains($0) }
+        let relevant = own == nil ? present : try ConfigurationLoader.seedFileNames(at: folder)
+        let others = relevant.filter { own?.contains($0) != true || !names.contains($0) }
         guard others.isEmpty else {
             let files = abbreviated(others) { GoQuote.quote($0) }
             throw CommandError("\(folder) has files that `sim save` didn't write: \(files). Choose a new folder")

@@ -23,6 +23,40 @@ final class DataDirectory: AgentStorage {
         try Files.makeDirectories(path, mode: 0o755)
     }
 
+    /// Prepares the directories of a cluster's agents. It checks the formats of all before it changes any.
+    static func open(_ paths: [String]) throws(IOError) -> [DataDirectory] {
+        // The directories of client agents have no version, but the same process has written them.
+        var isVersion4 = false
+        for path in paths where try RaftFiles.version(of: path + "/raft") == .v4 {
+            isVersion4 = true
+        }
+
+        return try paths.map { (path) throws(IOError) in
+            let directory = try DataDirectory(path)
+            if isVersion4 {
+                try directory.markLoadedFiles()
+            }
+            return directory
+        }
+    }
+
+    /// Marks the agent's files as ours, so that a wipe deletes them. Version 4 wrote no markers.
+    private func markLoadedFiles() throws(IOError) {
+        guard realConsulFiles.isEmpty else { return }
+
+        let files = try registrations()
+        for folder in LocalFile.Folder.allCases {
+            let hasFixedNames = folder == .data || folder == .serf
+            for (name, _) in files[folder].pairs
+            where hasFixedNames || name.utf8.count == 64 && name.allSatisfy(\.isHexDigit) {
+                try mark(name, in: folder)
+            }
+        }
+    }
+
+    /// The number of bytes that `openRaft` has found torn or missing at the end of the log.
+    var droppedLogBytes: Int { raft?.droppedBytes ?? 0 }
+
     /// Locks a server's part of the directory for this process, and reads the stored state.
     ///
     /// - Throws: if another agent uses the directory, or if it cannot be read or written, or is damaged. In that case,
@@ -168,11 +202,7 @@ final class DataDirectory: AgentStorage {
         case .write(let folder, let id, let content):
             let name = folder.fileName(of: id)
             // The marker comes first, so that a crash leaves no file of ours without one.
-            if !hasWritten(name, in: folder) {
-                try Files.makeDirectories(markerFolder, mode: 0o700)
-                closeDescriptor(try Files.open(marker(of: name, in: folder), O_WRONLY | O_CREAT))
-            }
-
+            try mark(name, in: folder)
             try Files.makeDirectories(path(of: folder), mode: 0o700)
             try Files.replace(path(of: folder) + "/" + name, with: content, syncs: false)
         case .remove(let folder, let id):
@@ -201,6 +231,13 @@ final class DataDirectory: AgentStorage {
     private func marker(of name: String, in folder: LocalFile.Folder) -> String {
         let file = folder == .data ? name : folder.rawValue + "/" + name
         return markerFolder + "/" + file.replacing("/", with: "+")
+    }
+
+    private func mark(_ name: String, in folder: LocalFile.Folder) throws(IOError) {
+        guard !hasWritten(name, in: folder) else { return }
+
+        try Files.makeDirectories(markerFolder, mode: 0o700)
+        closeDescriptor(try Files.open(marker(of: name, in: folder), O_WRONLY | O_CREAT))
     }
 
     private func hasWritten(_ name: String, in folder: LocalFile.Folder) -> Bool {

@@ -19,8 +19,8 @@ extension BinaryCodable {
         return writer.bytes
     }
 
-    package init(binaryEncoding bytes: [UInt8]) throws(FormatError) {
-        var reader = BinaryReader(bytes)
+    package init(binaryEncoding bytes: [UInt8], version: BinaryVersion = .current) throws(FormatError) {
+        var reader = BinaryReader(bytes, version: version)
         try self.init(from: &reader)
         guard reader.isAtEnd else { throw FormatError(counted(reader.remaining, "trailing byte")) }
     }
@@ -34,7 +34,7 @@ extension BinaryCodable {
     }
 }
 
-/// A type that lists its fields once. If their order or types change, older data directories no longer load.
+/// A type that lists its fields once. A change to their order or types needs a new `BinaryVersion`.
 protocol BinaryRecord: BinaryCodable {
     /// Creates an empty value for the reader to fill in.
     init()
@@ -50,6 +50,10 @@ extension BinaryRecord {
 
     package init(from reader: inout BinaryReader) throws(FormatError) {
         self.init()
+        try readFields(from: &reader)
+    }
+
+    mutating func readFields(from reader: inout BinaryReader) throws(FormatError) {
         fields(&reader)
         if let failure = reader.failure {
             throw failure

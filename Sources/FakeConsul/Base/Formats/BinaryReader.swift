@@ -3,12 +3,15 @@
 /// Reads the output of a `BinaryWriter`. On malicious input it throws, and never traps or allocates excessively.
 package struct BinaryReader {
     private let input: [UInt8]
+    /// The version in which the input was written.
+    let version: BinaryVersion
     private(set) var position = 0
     /// The first error that occurred while reading a record's fields.
     var failure: FormatError?
 
-    package init(_ bytes: [UInt8]) {
+    package init(_ bytes: [UInt8], version: BinaryVersion = .current) {
         input = bytes
+        self.version = version
     }
 
     var isAtEnd: Bool { remaining == 0 }
@@ -39,7 +42,7 @@ package struct BinaryReader {
         throw decodingError("number too large")
     }
 
-    mutating func fixed() throws(FormatError) -> UInt64 {
+    package mutating func fixed() throws(FormatError) -> UInt64 {
         var value: UInt64 = 0
         for shift in stride(from: UInt64(0), to: 64, by: 8) {
             value |= UInt64(try byte()) << shift
@@ -91,10 +94,10 @@ package struct BinaryReader {
 ///
 /// Integers are varints, so small ones take one byte. Strings and arrays are prefixed with their length.
 package struct BinaryWriter {
-    private(set) var bytes: [UInt8] = []
+    package private(set) var bytes: [UInt8] = []
 
     /// Reserves enough space for most records of the write-ahead log.
-    init() {
+    package init() {
         bytes.reserveCapacity(256)
     }
 
@@ -112,7 +115,7 @@ package struct BinaryWriter {
     }
 
     /// Writes a number as eight little-endian bytes. This suits hashes and other numbers that are rarely small.
-    mutating func fixed(_ value: UInt64) {
+    package mutating func fixed(_ value: UInt64) {
         for shift in stride(from: UInt64(0), to: 64, by: 8) {
             bytes.append(UInt8(truncatingIfNeeded: value >> shift))
         }

@@ -213,7 +213,10 @@ struct StateSnapshot: BinaryRecord, Sendable {
     var minIndex: UInt64 = 0
 
     mutating func fields(_ io: inout some BinaryFields) {
-        io(&appliedIndex, &entryTime, &minIndex)
+        io(&appliedIndex, &entryTime)
+        if io.version >= .v5 {
+            io(&minIndex)
+        }
         io(&kv, &sessions, &catalog)
         io(&autopilot, &acl, &coordinates)
         io(&preparedQueries, &federationStates, &configEntries)

@@ -105,7 +105,7 @@ package enum ConfigurationLoader {
 
     private static let maxSeedDepth = 16
     private static let maxSeedFiles = 10_000
-    private static let maxSeedSize = 64 << 20
+    package static let maxSeedSize = 64 << 20
 
     /// The file in which `sim save` lists the files that it has written to a folder.
     package static let savedFileList = ".sim-save"

@@ -36,10 +36,18 @@ package struct Checkpoint: BinaryRecord {
         io(&seed, &time, &readyAt)
         io(&agents)
         io(&processes, &membership.federations)
-        io(&membership.lan, &membership.wan, &queries)
+        if io.version >= .v5 {
+            io(&membership.lan, &membership.wan)
+        } else {
+            var gossip = Version4Gossip()
+            io(&gossip)
+        }
+        io(&queries)
         io(&lastProbe, &launchTimes)
         io(&lastFault, &scheduleCount, &providedTokens)
-        io(&indexBeforeReset, &continuedDatacenters)
+        if io.version >= .v5 {
+            io(&indexBeforeReset, &continuedDatacenters)
+        }
     }
 }
 
@@ -94,6 +102,10 @@ struct AgentCheckpoint: BinaryRecord {
         io(&record, &startedAt)
         io(&release, &keyrings, &events)
         io(&savedEventTime)
+        if io.version < .v5 {
+            var eventBuffer: [UserEvent] = []
+            io(&eventBuffer)
+        }
         io(&servers, &remoteServers)
         io(&definedServices, &definedChecks)
         io(&checks, &reapingAt)

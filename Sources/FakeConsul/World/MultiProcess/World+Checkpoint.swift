@@ -254,6 +254,8 @@ extension Cluster {
             providedTokens[token.secret] = token
         }
 
+        // Only a checkpoint of version 4 has no views.
+        membership.startsFormed = saved.membership.lan.isEmpty
         try membership.restore(saved.membership) { () throws(FormatError) in try startAgents(from: saved.agents) }
 
         let running = zip(agents, saved.agents).filter { $1.startedAt != nil }

@@ -2,32 +2,40 @@
 
 /// The recorded inputs of a world.
 package struct Recording {
-    /// The first bytes of every recording, with the version of the format.
-    static let magic = Array("\(formatName) 14\n".utf8)
-    private static let formatName = "fake-consul recording"
+    /// The first bytes of a new recording, with the number of its format.
+    static let magic: [UInt8] = VersionedFormat.recording.header
 
     var origin: WorldOrigin
     /// Each input with its virtual time and the trace's hash before it.
     private(set) var inputs: [(time: Instant, hash: UInt64, input: Input)] = []
+    let version: BinaryVersion
 
-    /// Reads a recording. An incomplete end is ignored, because the process that wrote it may have been killed.
+    /// Reads a recording of any version. An incomplete end is ignored, because the process that wrote it may have been
+    /// killed.
     ///
-    /// - Throws: `FakeConsulError` if the bytes are not a recording, or are corrupt.
+    /// - Throws: `FakeConsulError` if the bytes are not a recording, have a newer format, or are corrupt.
     package init(_ bytes: [UInt8]) throws(FakeConsulError) {
-        guard bytes.starts(with: Self.magic) else {
-            let isOther = bytes.starts(with: Self.formatName.utf8)
-            throw FakeConsulError(
-                isOther
-                    ? "unsupported recording format: it was written by a different version of fake-consul"
-                    : "not a fake-consul recording"
-            )
+        let header: (length: Int, versions: ClosedRange<BinaryVersion>)
+        do throws(FormatError) {
+            header = try VersionedFormat.recording.readHeader(of: bytes)
+        } catch {
+            throw FakeConsulError(error.message)
         }
 
         var start: WorldOrigin?
+        var version = header.versions.upperBound
         var inputs = inputs
         do throws(FormatError) {
-            _ = try LogFrames.read(bytes, from: Self.magic.count) { (record, _) throws(FormatError) in
-                var reader = BinaryReader(record)
+            _ = try LogFrames.read(bytes, from: header.length) { (record, _) throws(FormatError) in
+                // Two versions share one number. An origin of the older one is never valid in the newer one, because
+                // the first byte of its start time is where the newer one has a Boolean.
+                if start == nil, version != header.versions.lowerBound,
+                    (try? WorldOrigin(binaryEncoding: record, version: version)) == nil
+                {
+                    version = header.versions.lowerBound
+                }
+
+                var reader = BinaryReader(record, version: version)
                 if start == nil {
                     start = try reader.value(WorldOrigin.self)
                 }
@@ -45,8 +53,12 @@ package struct Recording {
             throw Self.corruptionError(error)
         }
 
+        self.version = version
         self.inputs = inputs
     }
+
+    /// True if another release of fake-consul has made the recording. That release may have simulated differently.
+    package var isOfOtherRelease: Bool { version != .current || origin.version != ProjectVersion.number }
 
     func plans() throws(FakeConsulError) -> [AgentPlan] {
         try origin.plan().world.agents + joinedPlans()
@@ -61,7 +73,7 @@ package struct Recording {
             do throws(FormatError) {
                 plan = try record.plan()
             } catch {
-                throw Self.corruptionError(error)
+                throw Self.configurationError(error)
             }
 
             if !plans.contains(where: { $0.identity.isSameNode(as: plan.identity) }) {
@@ -102,6 +114,11 @@ package struct Recording {
     /// True if the simulation has copied a real datacenter.
     package var isOfCopy: Bool {
         (joined.first?.configuration ?? origin.configuration).copy != nil
+    }
+
+    /// The recorded release may have accepted a configuration that this one rejects.
+    static func configurationError(_ error: FormatError) -> FakeConsulError {
+        FakeConsulError("the recording can't be replayed: \(error.message)")
     }
 
     static func corruptionError(_ error: FormatError) -> FakeConsulError {

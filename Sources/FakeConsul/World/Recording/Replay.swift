@@ -101,28 +101,42 @@ package final class Replay {
             return false
         }
         if world.cluster.trace.value != hash, difference == nil {
-            difference = describeDifference()
+            difference = describeDifference(before: position)
         }
 
+        let inputPosition = position
         position += 1
         eventsSinceInput = 0
 
         do throws(FormatError) {
             try apply(input)
         } catch {
-            throw Recording.corruptionError(error)
+            // In another release's run, the input may have been valid: for example, its instance may have existed.
+            guard recording.isOfOtherRelease else { throw Recording.corruptionError(error) }
+            difference = difference ?? describeDifference(before: inputPosition) + ": " + error.message
         }
 
         return true
     }
 
-    private func describeDifference() -> String {
-        let version = recording.origin.version
-        let message = "\(GoDuration.format(elapsed)) after the start, at request \(requestCount + 1)"
-        if version == ProjectVersion.number {
-            return message
+    /// Says when the run differs, and between which inputs.
+    ///
+    /// - Parameter position: the index of the first input at which the difference shows.
+    private func describeDifference(before position: Int) -> String {
+        let listed = recording.listedInputs()
+        func describe(_ index: Int) -> String? {
+            listed.indices.contains(index) ? "input \(index + 1) (\(listed[index].text))" : nil
         }
-        return message + " (recorded with fake-consul \(version), replayed with \(ProjectVersion.number))"
+
+        let earlierCount = listed.count { $0.position < position }
+        let last = describe(earlierCount - 1) ?? "the cluster's start"
+        let next = describe(earlierCount) ?? "the end"
+        let message = "\(GoDuration.format(elapsed)) after the start, between \(last) and \(next)"
+        guard recording.isOfOtherRelease else { return message }
+
+        let version = recording.origin.version
+        let release = version == ProjectVersion.number ? "an earlier build" : "fake-consul \(version)"
+        return "\(message); it was recorded with \(release), and replayed with fake-consul \(ProjectVersion.number)"
     }
 
     private func apply(_ input: Input) throws(FormatError) {

@@ -23,7 +23,10 @@ struct WorldOrigin: BinaryRecord {
     mutating func fields(_ io: inout some BinaryFields) {
         io(&version, &configuration, &nodeIDs)
         io(&data)
-        io(&seed, &startsCold, &indexBeforeReset)
+        io(&seed, &startsCold)
+        if io.version >= .v5 {
+            io(&indexBeforeReset)
+        }
         io(&isDurable, &isMultiProcess, &now)
         io(&instanceAddresses.block, &instanceAddresses.port, &instanceAddresses.replacedPorts)
     }
@@ -37,7 +40,7 @@ struct WorldOrigin: BinaryRecord {
         do throws(FormatError) {
             configuration = try self.configuration.load()
         } catch {
-            throw Recording.corruptionError(error)
+            throw Recording.configurationError(error)
         }
 
         let cluster = ClusterPlan(configuration, seed: seed)
@@ -203,6 +206,20 @@ package struct AgentData: BinaryRecord {
 }
 
 extension AgentData {
+    /// The snapshot and the records are encoded values too, so they must be converted to the current version.
+    package init(from reader: inout BinaryReader) throws(FormatError) {
+        self.init()
+        try readFields(from: &reader)
+
+        let version = reader.version
+        if let bytes = snapshot {
+            snapshot = try DurableState.migrate(snapshot: bytes, from: version)
+        }
+        for index in log.indices {
+            log[index] = try DurableState.migrate(record: log[index], from: version)
+        }
+    }
+
     init(_ state: DurableState?, _ files: LocalFiles) {
         self.files = files
         guard let state, !state.isEmpty else { return }

@@ -8,8 +8,7 @@
 ///     }
 ///
 /// Everything else is derived from this list: JSON encoding and decoding, filters, the binary encoding, snapshots and
-/// hashes. Fields are in the order of Consul's JSON. If the order or the types change, older data directories no longer
-/// load.
+/// hashes. Fields are in the order of Consul's JSON. A change to the order or the types needs a new `BinaryVersion`.
 protocol GoStruct: GoElement, BinaryRecord, Filterable, Sendable {
     /// The struct's Go name, and how its decoder reports errors.
     static var shape: JSONStruct { get }
@@ -41,9 +40,14 @@ protocol FieldVisitor {
     /// Returns whether to visit a field that a later release added. Guard each such field with its own `if
     /// field.has(.namedPorts)`. The binary encoding always includes all fields.
     mutating func has(_ change: Change) -> Bool
+
+    /// The version of the stored bytes that the visitor reads. It is the current one for all other visitors.
+    var version: BinaryVersion { get }
 }
 
 extension FieldVisitor {
+    var version: BinaryVersion { .current }
+
     func has(_ change: Change) -> Bool {
         true
     }

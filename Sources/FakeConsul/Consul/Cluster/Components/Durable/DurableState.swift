@@ -2,8 +2,6 @@
 
 /// The state that a server's last process stored; empty for a new server.
 package struct DurableState {
-    /// The format version of records and snapshots. Raise it if older readers would not understand a change.
-    package static let formatVersion = 5
     package static var empty: DurableState { DurableState() }
 
     var raft = RaftDurableState<Command>()
@@ -11,6 +9,16 @@ package struct DurableState {
     @Boxed var state: StateSnapshot?
 
     var isEmpty: Bool { raft.term == 0 && raft.log.isEmpty }
+
+    /// Converts a stored snapshot to the current version.
+    package static func migrate(snapshot: [UInt8], from version: BinaryVersion) throws(FormatError) -> [UInt8] {
+        version == .current ? snapshot : try DurableSnapshot(binaryEncoding: snapshot, version: version).binaryEncoding
+    }
+
+    /// Converts a record of the log to the current version.
+    package static func migrate(record: [UInt8], from version: BinaryVersion) throws(FormatError) -> [UInt8] {
+        version == .current ? record : try DurableRecord(binaryEncoding: record, version: version).binaryEncoding
+    }
 }
 
 extension RaftDurableState<Command> {
