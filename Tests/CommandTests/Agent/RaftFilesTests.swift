@@ -11,6 +11,9 @@ import Testing
 struct RaftFilesTests {
     private let folder = TemporaryDirectory()
 
+    /// The offset of the first record after the log's header and extent.
+    private static let firstRecord: Int = VersionedFormat.raftLog.header.count + LogExtent().frame.count
+
     private func entry(_ index: LogIndex) -> DurableChange {
         let command = Command.kv(.set, KVPair(key: KVKey("k\(index)"), value: [1]))
         let entry = LogEntry(index: index, term: 1, proposedAt: Instant(nanoseconds: 0), kind: .command(command))
@@ -62,7 +65,7 @@ struct RaftFilesTests {
 
         try files.store(.append(DurableRecord.vote(term: 4, votedFor: ServerID("x")).binaryEncoding))
         try files.store(entry(1))
-        expectEqual(folder.content("log"), RaftFiles.logHeader)
+        expectEqual(folder.content("log").count, Self.firstRecord)
 
         try files.flush()
         files.close()
@@ -83,32 +86,85 @@ struct RaftFilesTests {
         folder.write(folder.content("log").dropLast(5), to: "log")
         let (files, state) = try open()
         expectEqual(state.raft.log.lastIndex, 2)
-        expectGreaterThan(files.truncatedBytes, 0)
+        expectGreaterThan(files.droppedBytes, 0)
 
         try files.store(entry(3))
         try files.flush()
         files.close()
         let (again, whole) = try open()
         expectEqual(whole.raft.log.lastIndex, 3)
-        expectEqual(again.truncatedBytes, 0)
+        expectEqual(again.droppedBytes, 0)
     }
 
     @Test func damagedLog_isRejected_andLeftAsItIs() throws {
         try fill()
         var log = folder.content("log")
-        log[RaftFiles.logHeader.count + 14] ^= 1
+        log[Self.firstRecord + 14] ^= 1
         folder.write(log, to: "log")
         let path = folder.path + "/log"
-        expectEqual(errorMessage(), "\(path) is corrupt: no valid record at byte \(RaftFiles.logHeader.count)")
+        expectEqual(errorMessage(), "\(path) is corrupt: no valid record at byte \(Self.firstRecord)")
         expectEqual(folder.content("log"), log)
     }
 
-    @Test func foreignFiles_areRejected() throws {
+    @Test func foreignFile_isRejected() throws {
+        folder.write(Array("notes\n".utf8), to: "log")
+        expectEqual(errorMessage(), "\(folder.path)/log: not a fake-consul raft log")
+    }
+
+    /// Writes three entries, one at a time, and returns the size of the log after each.
+    private func fillInSteps() throws -> [Int] {
+        let (files, _) = try open()
+        defer { files.close() }
+        return try (1...3 as ClosedRange<LogIndex>).map { index in
+            try files.store(entry(index))
+            try files.flush()
+            return folder.content("log").count
+        }
+    }
+
+    @Test func cutLog_isRejectedUnchanged_unlessOnlyItsLastWriteIsLost() throws {
+        let sizes = try fillInSteps()
+        let whole = folder.content("log")
+        for size in 0..<sizes[1] {
+            folder.write(Array(whole[..<size]), to: "log")
+            expect(errorMessage() ?? "", hasPrefix: folder.path + "/log", "\(size) bytes")
+            expectEqual(folder.content("log"), Array(whole[..<size]))
+        }
+
+        for size in [sizes[1], sizes[1] + 1, sizes[2] - 1] {
+            folder.write(Array(whole[..<size]), to: "log")
+            let (files, state) = try open()
+            expectEqual(state.raft.log.lastIndex, 2)
+            expectEqual(files.droppedBytes, sizes[2] - sizes[1])
+            files.close()
+        }
+    }
+
+    @Test func cutLog_opensOnce_whenTheLossIsAccepted() throws {
+        let sizes = try fillInSteps()
+        folder.write(Array(folder.content("log")[..<sizes[0]]), to: "log")
+        expect(errorMessage() ?? "", contains: "has lost data: only \(sizes[0]) of its \(sizes[2]) bytes are left")
+        expect(errorMessage() ?? "", contains: "create the empty file \(folder.path)/accept-loss")
+
+        folder.write([], to: "accept-loss")
+        try expectEqual(open().1.raft.log.lastIndex, 1)
+        try expectEqual(Files.names(in: folder.path), ["lock", "log"])
+        try expectEqual(open().0.droppedBytes, 0)
+    }
+
+    @Test func missingLog_isRejected_afterAServerHasStarted() throws {
         try fill()
-        folder.write(Array("fake-consul raft log 999\n".utf8), to: "log")
-        expectEqual(errorMessage(), "\(folder.path)/log was not written by this version of fake-consul")
-        folder.write([], to: "log")
-        expectEqual(errorMessage()?.hasSuffix("was not written by this version of fake-consul"), true)
+        folder.write([], to: "peers.info")
+        try Files.remove(folder.path + "/log")
+        expect(errorMessage() ?? "", hasPrefix: "\(folder.path)/log is missing. ")
+    }
+
+    @Test func missingSnapshot_isRejected_evenIfNoEntryFollowsIt() throws {
+        let (files, _) = try open()
+        try files.store(.replace(snapshot: snapshot(at: 9), records: []))
+        files.close()
+        try Files.remove(folder.path + "/snapshot")
+        expectEqual(errorMessage(), "\(folder.path)/snapshot is missing")
     }
 
     @Test func snapshot_takesThePlaceOfTheLog() throws {
@@ -152,11 +208,11 @@ struct RaftFilesTests {
         expectEqual(errorMessage(), "\(folder.path)/snapshot is corrupt: checksum mismatch")
 
         try Files.remove(folder.path + "/snapshot")
-        expectEqual(errorMessage(), "\(folder.path)/log is corrupt: the entries from 1 to 9 are missing")
+        expectEqual(errorMessage(), "\(folder.path)/snapshot is missing")
 
         folder.write(good, to: "snapshot")
         try Files.remove(folder.path + "/log")
-        expectEqual(errorMessage(), "\(folder.path)/log is missing")
+        expect(errorMessage() ?? "", hasPrefix: "\(folder.path)/log is missing. ")
     }
 
     @Test func directory_isForOneAtATime() throws {

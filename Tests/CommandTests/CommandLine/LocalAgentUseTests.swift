@@ -130,6 +130,30 @@ struct LocalAgentUseTests {
         expect(output, contains: "Equal")
     }
 
+    @Test func save_replacesAFolderOfVersion4_butNoFileThatTheUserHasWritten() async throws {
+        let script = """
+            cp -r '\(SourceFile.root)/fixtures/stored/4/saved' s; cp -r s mine; echo Notes > s/README.md
+            printf '[\\n  {\\n    "Name": "web"\\n  }\\n]\\n' > mine/services.json
+            "$0" sim save s; "$0" sim save s -force; "$0" sim save mine -force
+            """
+        let output = try await agent("-dev -log-level err", script)
+        expect(output, contains: "s has the data of an earlier save")
+        expect(output, contains: "Saved to s: ")
+        expectEqual(folder.content("s/kv.json"), Array("[]\n".utf8))
+        expect(output, contains: #"mine has files that `sim save` didn't write: "services.json". "#)
+    }
+
+    @Test func dataDirectoryOfVersion4_opens_andReportsATornLog() async throws {
+        let sample = SourceFile.root + "/fixtures/stored/4/cluster"
+        try FileManager.default.copyItem(atPath: sample, toPath: folder.path + "/d")
+        folder.write(folder.content("d/s1/raft/log") + [0xfa, 0x6b], to: "d/s1/raft/log")
+
+        let flags = #"-data-dir d -sim-servers 3 -sim-clients 1 -hcl 'server_rejoin_age_max = "876000h"'"#
+        let output = try await agent(flags, #""$0" sim advance 1m; "$0" kv get -recurse"#)
+        expect(output, contains: "first:1\nsecond:2\n")
+        expect(output, contains: "path=d/s1/raft/log dropped_bytes=2")
+    }
+
     @Test func saveIntoTheSeedFolder_loadsAsItWasSaved() async throws {
         _ = try await agent("-dev -log-level err", #""$0" kv put old 1; "$0" sim save s"#)
         let script = #""$0" kv delete old; "$0" sim save s -force; "$0" sim reset; "$0" kv get old"#

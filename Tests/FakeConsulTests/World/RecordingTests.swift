@@ -28,6 +28,18 @@ struct RecordingTests {
         expect(replay.verdict.description, hasPrefix: "FAIL: the replay diverged")
     }
 
+    @Test func divergence_namesTheInputsAroundIt_withoutTokens() throws {
+        let recorded = try RecordedWorld("", seed: 1, keepsTokens: true)
+        recorded.send("PUT", "/v1/kv/a?token=hunter2", "x")
+        // The recorder doesn't see this crash.
+        recorded.world.cluster.crash(recorded.world.cluster.agents[0])
+        recorded.send("GET", "/v1/kv/b")
+
+        let difference = try require(replay(recorded.bytes).difference)
+        expect(difference, contains: "PUT /v1/kv/a?token=<hidden> (1 byte)) and input ")
+        expect(difference, hasSuffix: "GET /v1/kv/b)")
+    }
+
     /// After `kill -9`, a recording has no end. It replays up to the last whole record.
     @Test func recordingWithoutAnEnd_replaysUpToItsLastInputs() throws {
         let recorded = try RecordedWorld("", seed: 2)
@@ -180,7 +192,7 @@ struct RecordingTests {
             ([], "not a fake-consul recording"),
             (Array("#!/bin/sh".utf8), "not a fake-consul recording"),
             (Recording.magic, "before its first"),
-            (newerFormat, "unsupported recording format"),
+            (newerFormat, "has format 999, but this release of fake-consul reads formats 14 to "),
             (corrupt, "corrupt"),
         ]
 

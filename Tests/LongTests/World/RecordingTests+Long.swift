@@ -57,7 +57,7 @@ extension RecordingTests {
                 }
             } catch {
                 refused += 1
-                expect(error.reason, hasPrefix: "the recording is corrupt: ")
+                expect(error.reason, hasPrefix: "the recording ")
             }
         }
 

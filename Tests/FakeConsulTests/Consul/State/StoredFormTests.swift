@@ -6,8 +6,8 @@ import Testing
 @testable import FakeConsul
 @testable import FakeConsulHarness
 
-/// The bytes of stored values stay the same until `DurableState.formatVersion` changes, so that data directories of
-/// earlier versions still load.
+/// The bytes of stored values stay the same until there is a new `BinaryVersion`, so that data directories of earlier
+/// versions still load.
 struct StoredFormTests {
     private func digest(_ bytes: [UInt8]) -> String {
         String(Hex.encode(SHA256.hash(bytes)).prefix(16))
