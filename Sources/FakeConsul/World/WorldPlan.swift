@@ -321,16 +321,15 @@ package struct ClusterPlan {
         in own: inout AgentConfiguration,
         at member: Member
     ) {
-        let (services, checks) = (common.simulation.seedServiceCount, common.simulation.seedCheckCount)
         let host = members[members.defaultAgent { ($0.datacenter, $0.isServer) }]
-        guard services > 0 || checks > 0, common.simulation.roles.isEmpty, !host.isServer else { return }
+        guard common.simulation.roles.isEmpty, !host.isServer else { return }
 
         if member.number == 0 {
-            own.services = Array(own.services.dropFirst(services))
-            own.nodeChecks = Array(own.nodeChecks.dropFirst(checks))
+            own.services.removeAll(where: \.isFromSeedData)
+            own.nodeChecks.removeAll(where: \.isFromSeedData)
         } else if member.number == host.number {
-            own.services = Array(common.services.prefix(services))
-            own.nodeChecks = Array(common.nodeChecks.prefix(checks))
+            own.services = common.services.filter(\.isFromSeedData)
+            own.nodeChecks = common.nodeChecks.filter(\.isFromSeedData)
         }
     }
 

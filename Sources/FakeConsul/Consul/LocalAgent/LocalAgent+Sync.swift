@@ -32,12 +32,27 @@ extension LocalAgent {
     mutating func readCatalog(_ result: Result<CatalogNodeView, ConsulError>, at now: Instant) {
         switch result {
         case .success(let view):
+            isTokenRejected = false
             state.compare(with: view, node: node)
             syncs.append(.antiEntropy(inFull: true))
             resume(at: now)
         case .failure(let error):
+            isTokenRejected = error.status == .forbidden
             finishedFullSync(failingWith: error.message, at: now)
+            if isTokenRejected, !seedToken.isEmpty {
+                state.markOutOfSync(registeredWith: seedToken)
+                syncSeedDataIfTokenIsRejected(at: now)
+            }
         }
+    }
+
+    /// Keeps the seed data in the catalog while anti-entropy can't run. Other registrations wait, as in Consul.
+    mutating func syncSeedDataIfTokenIsRejected(at now: Instant) {
+        let origin = LocalSyncQueue.Origin.seedData(token: seedToken)
+        guard isTokenRejected, !seedToken.isEmpty, reload == nil, !syncs.waiting.contains(origin) else { return }
+
+        syncs.append(origin)
+        resume(at: now)
     }
 
     /// Handles the inputs that have waited for a sync. Then runs the waiting syncs, until one has something to write.
@@ -74,7 +89,7 @@ extension LocalAgent {
         guard let (origin, failure) = syncs.end() else { return }
 
         switch origin {
-        case .request:
+        case .request, .seedData:
             if let failure {
                 log(.error, "failed to sync changes", ["error": failure])
             }

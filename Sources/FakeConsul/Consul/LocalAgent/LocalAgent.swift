@@ -24,6 +24,10 @@ package struct LocalAgent: Sendable {
     var state: LocalState
     var settings: LocalSettings
     var tokens = AgentTokens()
+    /// The token with all permissions that registers the services and checks of the seed data; empty without ACLs.
+    var seedToken: String = ""
+    /// True if the servers have rejected the agent's own token in the last full sync. Anti-entropy then writes nothing.
+    var isTokenRejected: Bool = false
     var node: Node
     var antiEntropy: LocalAntiEntropy
     var random: SeededRandom
@@ -185,6 +189,7 @@ package struct LocalAgent: Sendable {
         }
 
         if needsSync {
+            syncSeedDataIfTokenIsRejected(at: now)
             perform(antiEntropy.changed(), at: now)
         }
     }

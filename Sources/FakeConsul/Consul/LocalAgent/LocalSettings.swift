@@ -94,12 +94,17 @@ extension LocalAgent {
         definitionError = definitionError ?? reason
     }
 
+    /// Returns the token for a definition. Seed data must reach the catalog whatever its tokens and the agent's allow.
+    private func token(_ own: String, for document: JSONValue) -> String {
+        document.isFromSeedData && !seedToken.isEmpty ? seedToken : own
+    }
+
     private mutating func register(service document: JSONValue, at now: Instant) throws(ConsulError) {
         let definition = try attempt(ServiceDefinition(configured: document))
         var main = ServiceRegistration(
             service: definition.nodeService,
             checks: definition.checks,
-            token: definition.token,
+            token: token(definition.token, for: document),
             isLocallyDefined: true,
             isPersistent: false
         )
@@ -113,7 +118,7 @@ extension LocalAgent {
         let sidecar = ServiceRegistration(
             service: parts.service,
             checks: parts.checks,
-            token: parts.token,
+            token: token(parts.token, for: document),
             isLocallyDefined: true,
             isSidecar: true,
             isPersistent: false
@@ -129,7 +134,7 @@ extension LocalAgent {
         let registration = CheckRegistration(
             check: check,
             type: definition.type,
-            token: definition.token,
+            token: token(definition.token, for: document),
             isLocallyDefined: true,
             isPersistent: false
         )

@@ -27,18 +27,26 @@ struct LocalWrite: Sendable {
 /// One sync, which tries to write each out-of-sync record once: the node, then services, then checks (`consul
 /// agent/local SyncChanges`). Consul keeps the services and the checks in maps, so their order is random.
 struct LocalSyncRun: Sendable {
-    private var isNodePending = true
+    private var isNodePending: Bool
     private var services: ArraySlice<String>
     private var checks: ArraySlice<String>
     private var errors: [String] = []
     private var didNodeFail = false
 
-    init(over state: LocalState, using random: inout SeededRandom) {
+    /// - Parameter token: limits the sync to the services and checks that were registered with it; nil for all records.
+    init(over state: LocalState, onlyFor token: String?, using random: inout SeededRandom) {
+        func isIncluded(_ own: String) -> Bool {
+            token == nil || own == token
+        }
+
+        isNodePending = token == nil
         // A request adds its service and the sidecar in two steps, and the first step already starts a sync.
-        let pending = state.idsOfServices(inMapOrder: &random) { $0.isDeleted || !$0.isInSync }
+        let pending = state.idsOfServices(inMapOrder: &random) {
+            ($0.isDeleted || !$0.isInSync) && isIncluded($0.token)
+        }
         let isAddedLater = { (id: String) in state.services[id].map { $0.isSidecar && !$0.isLocallyDefined } == true }
         services = (pending.filter { !isAddedLater($0) } + pending.filter(isAddedLater))[...]
-        checks = state.idsOfChecks(inMapOrder: &random) { $0.isDeleted || !$0.isInSync }[...]
+        checks = state.idsOfChecks(inMapOrder: &random) { ($0.isDeleted || !$0.isInSync) && isIncluded($0.token) }[...]
     }
 
     mutating func next(in state: inout LocalState, tokens: AgentTokens) -> LocalWrite? {
@@ -200,6 +208,16 @@ extension LocalState {
         compareChecks(with: catalog.checks)
     }
 
+    /// Makes the next sync write the services and checks that have this token, without a comparison.
+    mutating func markOutOfSync(registeredWith token: String) {
+        for (id, entry) in services.pairs where entry.token == token {
+            services[id]?.isInSync = false
+        }
+        for (id, entry) in checks.pairs where entry.token == token {
+            checks[id]?.isInSync = false
+        }
+    }
+
     private mutating func compareServices(with remote: [NodeService]) {
         for remoteService in remote {
             guard var entry = services[remoteService.id] else {
@@ -264,6 +282,8 @@ struct LocalSyncQueue: Sendable {
         case antiEntropy(inFull: Bool)
         /// A request waits for the sync that has this ticket.
         case request(UInt64)
+        /// Only the records with this token are written.
+        case seedData(token: String)
     }
 
     private(set) var waiting: [Origin] = []
@@ -294,7 +314,8 @@ struct LocalSyncQueue: Sendable {
     mutating func begin(over state: LocalState, using random: inout SeededRandom) -> Bool {
         guard run == nil, !waiting.isEmpty else { return false }
         origin = waiting.removeFirst()
-        run = LocalSyncRun(over: state, using: &random)
+        let token: String? = if case .seedData(let token)? = origin { token } else { nil }
+        run = LocalSyncRun(over: state, onlyFor: token, using: &random)
         return true
     }
 

@@ -134,12 +134,10 @@ extension Cluster {
 
     /// The agent that has the services of the seed data, and the definitions of those that no instance has taken over.
     var seededServices: (agent: Agent, definitions: ArraySlice<JSONValue>)? {
-        guard let simulation = agents.first?.configuration.simulation, simulation.seedServiceCount > 0 else {
-            return nil
-        }
+        guard let simulation = agents.first?.configuration.simulation else { return nil }
 
         let agent = agents[simulation.roles.isEmpty ? defaultAgent : 0]
-        return (agent, agent.configuration.services.prefix(agent.configuration.simulation.seedServiceCount))
+        return (agent, agent.configuration.services.filter(\.isFromSeedData)[...])
     }
 
     /// Gives each of a group's registrations from the seed data a running instance, like those of a copy.
@@ -155,9 +153,7 @@ extension Cluster {
         guard !own.isEmpty else { return [] }
 
         // Otherwise, a restart of the agent would register the old address again.
-        let others = definitions.filter { $0.text("name") != group.service }
-        agent.configuration.services = others + agent.configuration.services.dropFirst(definitions.count)
-        agent.configuration.simulation.seedServiceCount = others.count
+        agent.configuration.services.removeAll { $0.isFromSeedData && $0.text("name") == group.service }
 
         var added: [Instance] = []
         for id in own.map({ $0.text("id").isEmpty ? group.service : $0.text("id") }).unique {

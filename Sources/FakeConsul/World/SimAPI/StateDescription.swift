@@ -305,7 +305,7 @@ struct StateDescription {
 
                 // The checks of a service are saved with the service.
                 let fields = isNew && serviceID.isEmpty ? type?.renaming("CheckID", to: "ID") : nil
-                let saved = fields?.adding(["Token": stored?.token]).compacted
+                let saved = fields?.adding(["Token": local.savedToken(stored?.token)]).compacted
                 checks.append(Item(isNew ? id : "\(id) at \(agent.name)", state: state.adding(place), saved: saved))
             }
         }
@@ -352,7 +352,8 @@ struct StateDescription {
         fields = fields.without(service.proxy == ConnectProxyConfig() ? ["Proxy"] : [])
         fields = fields.without(service.connect.native ? [] : ["Connect"])
         let checks = local.state.checks(ofService: service.id).compactMap { definition(of: $0, at: local) }
-        return fields.adding(["Checks": checks, "Token": local.state.services[service.id]?.token]).compacted
+        return fields.adding(["Checks": checks, "Token": local.savedToken(local.state.services[service.id]?.token)])
+            .compacted
     }
 
     private func definition(of check: HealthCheck, at local: LocalAgent) -> JSONValue? {
@@ -392,5 +393,12 @@ extension JSONValue {
     fileprivate var compacted: JSONValue {
         let defaults: [JSONValue] = [.null, .bool(false), .number("0"), .string(""), .array([])]
         return .object(members.filter { !defaults.contains($0.value) || $0.name == "H2PingUseTLS" })
+    }
+}
+
+extension LocalAgent {
+    /// Returns nil for the simulation's own token, which is only valid in this run.
+    fileprivate func savedToken(_ token: String?) -> String? {
+        token == seedToken ? nil : token
     }
 }

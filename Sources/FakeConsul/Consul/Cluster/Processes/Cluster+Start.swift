@@ -217,7 +217,9 @@ extension Cluster {
     /// Registers the configured services and checks, then the stored ones, and starts anti-entropy.
     private func startLocal(of agent: Agent, _ plan: AgentPlan) {
         loadTokens(of: agent)
+        let usesACLs = agent.configuration.acl.isEnabled || agents[0].configuration.acl.isEnabled
         withLocal(of: agent) { local in
+            local.seedToken = usesACLs ? simulationToken : ""
             local.registerDefinitions(of: plan.configuration, and: plan.registrations, at: now)
 
             // A resumed agent first needs its in-memory state and the central configuration of its proxies to be

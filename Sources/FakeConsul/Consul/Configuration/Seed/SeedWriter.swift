@@ -228,20 +228,41 @@ extension AgentConfiguration {
             records.removeAll(where: \.kind.needsACLs)
         }
 
-        // A recording can have any numbers.
-        simulation.seedServiceCount = min(simulation.seedServiceCount, services.count)
-        simulation.seedCheckCount = min(simulation.seedCheckCount, nodeChecks.count)
-        for record in records where record.kind == .service {
-            services.insert(try record.definition(simulation.release), at: simulation.seedServiceCount)
-            simulation.seedServiceCount += 1
-        }
-        for record in records where record.kind == .check {
-            nodeChecks.insert(try record.definition(simulation.release), at: simulation.seedCheckCount)
-            simulation.seedCheckCount += 1
-        }
+        services = try seeding(services, of: .service, count: simulation.seedServiceCount, with: records)
+        nodeChecks = try seeding(nodeChecks, of: .check, count: simulation.seedCheckCount, with: records)
 
         var writer = SeedWriter(self)
         try writer.write(records)
         simulation.seedCommands = writer.commands
     }
+
+    /// Marks the definitions that come from the seed data's settings, and adds those of its records.
+    ///
+    /// - Parameter count: the number of definitions in the seed data's settings. They follow those of a production
+    ///   file, and precede all others.
+    private func seeding(
+        _ definitions: [JSONValue],
+        of kind: SeedRecord.Kind,
+        count: Int,
+        with records: [SeedRecord]
+    ) throws(FormatError) -> [JSONValue] {
+        let sharedCount = simulation.sharedSettings?.records(kind.noun.plural).count ?? definitions.count
+        let shared = definitions.suffix(sharedCount)
+        var seeded = Array(shared.prefix(count))
+        for record in records where record.kind == kind {
+            seeded.append(try record.definition(simulation.release))
+        }
+
+        var all = Array(definitions.dropLast(sharedCount))
+        all += seeded.map { JSONValue.object($0.members + [(JSONValue.seedMark, .bool(true))]) }
+        return all + shared.dropFirst(count)
+    }
+}
+
+extension JSONValue {
+    /// No user's definition can have this member, because unknown keys are rejected.
+    fileprivate static let seedMark: String = "from_seed_data"
+
+    /// True for the definition of a service or a check that comes from the seed data.
+    var isFromSeedData: Bool { self[Self.seedMark] != nil }
 }

@@ -33,7 +33,7 @@ extension AgentConfiguration {
         var seedKeys: [KVPair] = []
         /// The other data that the first leader writes.
         var seedCommands: [Command] = []
-        /// The numbers of leading services and checks that are from the seed data.
+        /// The numbers of services and checks in the seed data's settings. See `JSONValue.isFromSeedData`.
         var seedServiceCount = 0
         var seedCheckCount = 0
         /// The simulated service instances.
