@@ -45,7 +45,7 @@ extension FakeConsul {
         /// The cluster starts with that data, and ``FakeConsul/reset()`` returns to it.
         public var seedData: String?
         /// The port of the first agent's HTTP API; 0 for any free port. Each subsequent agent's port is 1,000 higher,
-        /// or any free port if that would exceed 65,535.
+        /// except that a large cluster continues with 10 above the first port before it reaches 32,768.
         public var port: Int
         /// The random seed. Nil for the environment variable `FAKE_CONSUL_SEED` if it is set, or else a new seed.
         public var seed: UInt64?

@@ -333,12 +333,24 @@ package struct ClusterPlan {
         }
     }
 
-    /// Returns a member's port, given that of the first agent: 1,000 higher for each agent. Returns 0, for any free
-    /// port, if that exceeds 65535. Zero and negative numbers stay as they are.
+    /// Linux gives outgoing connections the ports from this one upwards, so any of them can be taken at a start.
+    private static let firstEphemeralPort: Int = 32_768
+    /// The number of agents whose ports are 1,000 apart even if the user has chosen a high port.
+    private static let minAgentsPerRound: Int = 10
+    /// One more round would give an agent the first agent's DNS port for HTTP.
+    private static let maxRounds: Int = 10
+
+    /// Returns a member's port, given that of the first agent. Zero and negative numbers stay as they are.
+    ///
+    /// The port is 1,000 higher for each agent. Before it reaches the ephemeral ports, another round starts 10 above
+    /// the previous one: 8500, 9500, … 32500, 8510, 9510 and so on. Returns 0, for any free port, if none is left.
     static func port(_ first: Int, of number: Int) -> Int {
         guard first > 0 else { return first }
-        let port = first + 1000 * number
-        return port <= 65535 ? port : 0
+
+        let room = firstEphemeralPort - 1 - first - 10 * (maxRounds - 1)
+        let (round, position) = number.quotientAndRemainder(dividingBy: max(room / 1000 + 1, minAgentsPerRound))
+        let port = first + 1000 * position + 10 * round
+        return round < maxRounds && port <= 65535 ? port : 0
     }
 
     /// Returns the address at which the other agents know a member: 127.0.0.2 for the second agent and so on, without

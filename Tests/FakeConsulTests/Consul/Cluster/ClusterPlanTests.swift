@@ -58,8 +58,22 @@ struct ClusterPlanTests {
         expect(plans.allSatisfy { $0.identity.serfLANPort == 8301 })
         expectEqual(plans[0...2].map(\.configuration.ports.http), [8500, 9500, 10500])
         expectEqual(plans[0...2].map(\.configuration.ports.dns), [8600, 9600, 10600])
-        expectEqual(plans[57].configuration.addresses.http, [.ip(.loopbackV4, port: 65500)])
-        expectEqual(plans[58].configuration.addresses.http, [.ip(.loopbackV4, port: 0)])
+        expectEqual(plans[24...26].map(\.configuration.ports.http), [32500, 8510, 9510])
+        expectEqual(plans[250].configuration.addresses.http, [.ip(.loopbackV4, port: 0)])
+    }
+
+    @Test(arguments: [[8500, 8501, 8600], [18500, 18501, 18600]])
+    func ports_stayBelowTheEphemeralRange_andNeverClash(first: [Int]) {
+        let ports: [Int] = (0..<1_000).flatMap { number in first.map { ClusterPlan.port($0, of: number) } }
+        let fixed = ports.filter { $0 != 0 }
+        expect(!ports.prefix(100 * first.count).contains(0))
+        expectEqual(fixed.filter { $0 >= 32_768 }, [])
+        expectEqual(Set(fixed).count, fixed.count)
+    }
+
+    @Test func highPorts_ofTheFirstAgents_areAThousandApart() {
+        expectEqual((0..<3).map { ClusterPlan.port(31_500, of: $0) }, [31_500, 32_500, 33_500])
+        expectEqual((0..<3).map { ClusterPlan.port(64_500, of: $0) }, [64_500, 65_500, 0])
     }
 
     @Test func disabledPorts_stayDisabled_andTakenPortsAreReplaced() throws {
