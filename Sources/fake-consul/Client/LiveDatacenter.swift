@@ -5,11 +5,21 @@ import FakeConsulLibC
 
 /// Reads a running datacenter for a copy. It only sends GET requests that allow stale results, one at a time.
 struct LiveDatacenter {
-    /// The pause before each request, in microseconds. It allows at most 20 requests a second.
-    private static let pause: useconds_t = 50_000
+    /// The pause before each request. It allows at most 20 requests a second.
+    private static let pause = Duration.milliseconds(50)
+    /// The pauses before the retries of a request that has exceeded a rate limit.
+    private static let retryPauses: [Duration] = [250, 500, 1_000, 2_000, 4_000, 8_000, 16_000].map {
+        .milliseconds($0)
+    }
+    /// The longest `Retry-After` that is obeyed, in seconds.
+    private static let maxRetryAfter: Int = 30
     private static let timeout = Duration.seconds(60)
 
-    private let consul: ConsulClient
+    /// The secret that requests carry; nil if they are anonymous.
+    let token: String?
+    /// Sends a GET request.
+    let send: (_ path: String, _ query: ConsulClient.Query) throws -> ConsulResponse
+    let wait: (Duration) -> Void
 
     /// Returns a function that reads the datacenter of the agent at a URL, with the token and the TLS settings of the
     /// environment. The URL must be on the command line, so that somebody else's file can't send the token elsewhere.
@@ -20,26 +30,26 @@ struct LiveDatacenter {
             }
 
             do {
-                return try LiveDatacenter(consul: ConsulClient(address: url)).read()
+                return try LiveDatacenter(ConsulClient(address: url)).read()
             } catch {
                 throw FormatError(AgentCommand.describe(error))
             }
         }
     }
 
-    private func read() throws -> DatacenterCopy {
+    func read() throws -> DatacenterCopy {
         let snapshot = try get("/v1/snapshot", accepting: [200, 403])
         if snapshot.status == 200 {
             return try DatacenterCopy(file: snapshot.body)
         }
 
         // Consul doesn't tell an anonymous client when it hides data.
-        guard !consul.isAnonymous else { throw CommandError("ACLs are enabled; set CONSUL_HTTP_TOKEN") }
-        return try readEndpoints()
+        guard let token else { throw CommandError("ACLs are enabled; set CONSUL_HTTP_TOKEN") }
+        return try readEndpoints(hiding: token)
     }
 
     /// Reads what a token sees that may not save a snapshot.
-    private func readEndpoints() throws -> DatacenterCopy {
+    private func readEndpoints(hiding token: String) throws -> DatacenterCopy {
         var responses = DatacenterCopy.Responses()
         responses.nodes = try catalog("/v1/catalog/nodes").elements
         responses.checks = try catalog("/v1/health/state/any").elements
@@ -81,7 +91,7 @@ struct LiveDatacenter {
         }
 
         var copy = try DatacenterCopy(responses)
-        try copy.hide(secret: consul.token ?? "")
+        try copy.hide(secret: token)
         copy.notes.append("ACLs are not copied, because that needs a token with acl = \"write\".")
         if !incomplete.isEmpty {
             copy.notes.append("The token may not read all \(incomplete.joined(separator: ", ")), so some are missing.")
@@ -116,16 +126,19 @@ struct LiveDatacenter {
     }
 
     private func get(_ path: String, _ query: ConsulClient.Query = [], accepting: [Int]) throws -> ConsulResponse {
-        usleep(Self.pause)
         let query = query + [("stale", "")]
-        let response = try consul.exchange(
-            "GET",
-            path,
-            query,
-            [],
-            timeout: Self.timeout,
-            limit: DatacenterSource.maxSize
-        )
+        wait(Self.pause)
+        var response = try send(path, query)
+        for pause in Self.retryPauses where response.isRetryable {
+            let requested = response.header("Retry-After").flatMap { Int($0) } ?? 0
+            wait(max(pause, .seconds(min(requested, Self.maxRetryAfter))))
+            response = try send(path, query)
+        }
+
+        guard !response.isRetryable else {
+            let error = ConsulClient.StatusError(status: response.status, text: response.text)
+            throw CommandError("\(path) still fails after \(Self.retryPauses.count) retries: \(error)")
+        }
         guard accepting.contains(response.status) else {
             throw ConsulClient.StatusError(status: response.status, text: response.text)
         }
@@ -133,6 +146,16 @@ struct LiveDatacenter {
     }
 }
 
+extension LiveDatacenter {
+    fileprivate init(_ consul: ConsulClient) {
+        token = consul.isAnonymous ? nil : consul.token
+        send = { try consul.exchange("GET", $0, $1, [], timeout: Self.timeout, limit: DatacenterSource.maxSize) }
+        wait = { usleep(useconds_t($0.milliseconds * 1_000)) }
+    }
+}
+
 extension ConsulResponse {
+    /// Consul's rate limits use both statuses for requests that may be repeated.
+    fileprivate var isRetryable: Bool { status == 429 || status == 503 }
     fileprivate var isFiltered: Bool { header("X-Consul-Results-Filtered-By-ACLs") == "true" }
 }

@@ -94,9 +94,25 @@ extension DatacenterCopy {
             addNote("All Raft peers count as voters, because the token lacks operator = \"read\".", isGap: true)
         }
 
+        if !servers.allSatisfy(\.reportsHiddenResults) {
+            addNote(
+                "The copy may be incomplete: the source may be older than Consul 1.11, which was the first to say "
+                    + "when a token can't read everything. To be sure, use a token with acl = \"write\".",
+                isGap: true
+            )
+        }
+
         noteOmissions(
             queries: responses.preparedQueries.count - state.preparedQueries.all.count,
             configEntries: responses.configEntries.count - state.configEntries.all.count
         )
+    }
+}
+
+extension SourceNode {
+    /// True if the agent's version is known to send the header `X-Consul-Results-Filtered-By-ACLs`.
+    fileprivate var reportsHiddenResults: Bool {
+        let numbers: [Int] = versionNumber.split(separator: ".").compactMap { Int($0) }
+        return !numbers.lexicographicallyPrecedes([1, 11])
     }
 }
