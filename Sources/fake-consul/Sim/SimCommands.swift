@@ -562,15 +562,7 @@ extension CommandCall {
             return response
         }
 
-        // Consul's own message for an unknown path.
-        if response.status == 404, response.text.contains("not a recognized HTTP API endpoint") {
-            throw CommandError(
-                "\(address) is an agent, not the simulation. Set CONSUL_SIM_ADDR to the address that "
-                    + "`fake-consul agent` printed at startup."
-            )
-        }
-
-        throw CommandError("Simulation at \(address): \(response.text)")
+        throw CommandError(response, fromControlAddress: address)
     }
 
     /// Returns a resource of the simulation, such as `faults`.

@@ -128,4 +128,14 @@ struct AgentClientTests {
         expectEqual(AgentClient.withPort("[::1]", isSecure: false), "[::1]:80")
         expectEqual(AgentClient.withPort("[::1]:8500", isSecure: false), "[::1]:8500")
     }
+
+    @Test(arguments: [
+        ("", "a:1 is not a control address: it responded with status 404"),
+        ("Invalid URL path: if attempting to use the HTTP API, use the /v1/ prefix", "a:1 is not a control address"),
+        ("no such fault", "Simulation at a:1: no such fault"),
+    ])
+    func errorAtAControlAddress_isExplained(body: String, message: String) {
+        let error = CommandError(ConsulResponse(.text(body, .notFound)), fromControlAddress: "a:1")
+        expect(error.message, hasPrefix: message)
+    }
 }
