@@ -146,6 +146,8 @@ struct ResolvedScenario {
             }
             throw FakeConsulError("duplicate \(kind) name", field: "\(kind)[\(duplicate)].name")
         }
+
+        try checkLength()
     }
 
     /// Returns a step that can never start because of a dependency cycle, or nil.

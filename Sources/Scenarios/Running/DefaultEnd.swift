@@ -81,6 +81,9 @@ final class DefaultEnd {
         let timeLimit = run.scenario.isOutageTest ? .zero : run.resolved.longestTimeLimit
         let wait = max(timeLimit, min(longestExpiry, Self.maxExpiry), timeToPage)
         let end = lastFinish - run.startedAt + Scenario.timeAfterSteps + wait
+        if end > Scenario.durationRange.upperBound {
+            run.warn("the run ends early, because a scenario can last at most 168h; shorten its times")
+        }
         run.setEnd(min(end.roundedDown(to: Self.precision), Scenario.durationRange.upperBound))
     }
 

@@ -129,6 +129,7 @@ private struct Parser {
 
     private static let maxNesting = 64
     private static let maxOperations = 1_000
+    private static let maxSubquerySteps: Int = 1_000_000
 
     /// Binary operators, from the lowest precedence to the highest.
     private static let levels: [Set<String>] = [
@@ -152,6 +153,10 @@ private struct Parser {
             reason: wanted.isEmpty ? found : "expected \(wanted), not \(token.spelling)",
             offset: token.range.lowerBound
         )
+    }
+
+    private func limitError(_ reason: String) -> PromQLError {
+        PromQLError(reason: reason, offset: token.range.lowerBound, exceedsLimit: true)
     }
 
     private mutating func take(_ symbol: String) -> Bool {
@@ -183,7 +188,7 @@ private struct Parser {
             operations += 1
 
             if operations > Self.maxOperations {
-                throw unexpected("at most \(Self.maxOperations) operators")
+                throw limitError("the expression has too many operators; the limit is \(Self.maxOperations)")
             }
 
             next += 1
@@ -252,10 +257,7 @@ private struct Parser {
         defer { depth -= 1 }
 
         if depth > Self.maxNesting {
-            throw PromQLError(
-                reason: "the expression is nested too deeply",
-                offset: token.range.lowerBound
-            )
+            throw limitError("the expression is " + nestedTooDeeply(limit: Self.maxNesting))
         }
 
         let start = token.range.lowerBound
@@ -279,11 +281,10 @@ private struct Parser {
         while true {
             var lookback = query.lookback
             if take("[") {
-                lookback += try duration { parser throws(PromQLError) in try parser.expression() }
-                // The step of a subquery doesn't matter here.
-                let isSubquery = token.startsSubqueryStep
-                while isSubquery, !token.isSymbol("]"), token.kind != .end {
-                    next += 1
+                let range = try duration { parser throws(PromQLError) in try parser.expression() }
+                lookback += range
+                if token.startsSubqueryStep {
+                    try skipStep(ofSubqueryOver: range)
                 }
 
                 try expect("]")
@@ -304,6 +305,20 @@ private struct Parser {
 
             let range = query.range.lowerBound..<tokens[next - 1].range.upperBound
             query = PromQL(query.kind, range, lookback: lookback, query.clauses)
+        }
+    }
+
+    /// The step of a subquery only matters here if it is so short that promtool would keep computing.
+    private mutating func skipStep(ofSubqueryOver range: Duration) throws(PromQLError) {
+        var spelling = ""
+        while !token.isSymbol("]"), token.kind != .end {
+            spelling += token.spelling
+            next += 1
+        }
+
+        let seconds = (try? PromQLToken.scan(String(spelling.dropFirst())))?.first?.seconds
+        if let seconds, seconds > 0, range.inSeconds / seconds > Double(Self.maxSubquerySteps) {
+            throw limitError("the subquery has too many steps; the limit is \(Self.maxSubquerySteps)")
         }
     }
 

@@ -58,6 +58,8 @@ struct PromQLError: Error, Equatable {
     let reason: String
     /// The error's byte offset in the expression.
     let offset: Int
+    /// True if the expression is too large. promtool has no limits, and its time grows with the square of the size.
+    var exceedsLimit: Bool = false
 }
 
 extension PromQLToken {
@@ -68,7 +70,7 @@ extension PromQLToken {
     static func scan(_ expression: String) throws(PromQLError) -> [PromQLToken] {
         let text = Array(expression.utf8)
         if text.count > longest {
-            throw PromQLError(reason: "the expression is longer than 64 KiB", offset: 0)
+            throw PromQLError(reason: "the expression is longer than 64 KiB", offset: 0, exceedsLimit: true)
         }
 
         var tokens: [PromQLToken] = []

@@ -73,7 +73,7 @@ struct PrometheusQueries: PrometheusInspector {
         }
         let group: JSONValue = ["name": "all", "rules": .array(rules)]
         let file: JSONValue = ["groups": .array([group])]
-        return try? RuleFile(parsing: Array(file.prettyJSON.utf8), name: "Prometheus")
+        return try? RuleFile(parsing: Array(file.prettyJSON.utf8), name: "Prometheus", isForPromtool: false)
     }
 
     private func charts(

@@ -14,6 +14,8 @@ struct RuleFile: Sendable {
         let query: PromQL
         /// The reason why we can't read the expression, with its location. A newer Prometheus may accept it.
         let syntaxError: String?
+        /// True if the `syntaxError` is that the expression is too large.
+        let exceedsLimit: Bool
         /// A field of the rule or its group that we don't know, with its location.
         let unknownField: String?
         /// The condition; nil for others, such as `absent(...)`.
@@ -40,6 +42,7 @@ struct RuleFile: Sendable {
 
         /// True if the expression reads no metric, as in a dead man's switch.
         var isConstant: Bool { syntaxError == nil && query.selectors.isEmpty }
+        fileprivate var metrics: [String] { query.selectors.compactMap(\.selector.metric) }
     }
 
     /// A template such as `{{ $labels.node }} is down`.
@@ -48,6 +51,10 @@ struct RuleFile: Sendable {
         let line: Int
         let column: Int
     }
+
+    private static let maxRuleCount: Int = 10_000
+    /// Each rule is analyzed with all recording rules behind it, so the cost of a chain grows faster than its length.
+    private static let maxDependencyCount: Int = 100
 
     let name: String
     let rules: [Rule]
@@ -64,10 +71,16 @@ struct RuleFile: Sendable {
 
     /// Reads a rule file, or Kubernetes manifests that contain rules.
     ///
+    /// - Parameter isForPromtool: true to reject expressions that are too large, which would keep promtool busy.
     /// - Throws: `FakeConsulError` with the location: `rules.yml:9:5: exp: unknown field; did you mean expr?`.
-    init(parsing text: [UInt8], name: String) throws(FakeConsulError) {
+    init(parsing text: [UInt8], name: String, isForPromtool: Bool = true) throws(FakeConsulError) {
         self.name = name
         let sources = try RuleSource.all(in: text, name: name)
+        let count: Int = sources.flatMap { $0.content.list("groups") }.reduce(0) { $0 + $1.list("rules").count }
+        guard count <= Self.maxRuleCount else {
+            throw FakeConsulError("\(name): the file has \(count) rules, and the limit is \(Self.maxRuleCount)")
+        }
+
         var rules: [Rule] = []
         for source in sources {
             do throws(FakeConsulError) {
@@ -77,8 +90,35 @@ struct RuleFile: Sendable {
             }
         }
 
+        if isForPromtool, let error = rules.first(where: \.exceedsLimit)?.syntaxError {
+            throw FakeConsulError(error)
+        }
+        try Self.checkDependencies(of: rules, in: name)
+
         self.rules = rules
         content = Self.merged(sources.map(\.content))
+    }
+
+    private static func checkDependencies(of rules: [Rule], in file: String) throws(FakeConsulError) {
+        var inputs: [String: Set<String>] = [:]
+        for rule in rules where !rule.isAlert {
+            inputs[rule.name, default: []].formUnion(rule.metrics)
+        }
+
+        for rule in rules {
+            var recorded: Set<String> = []
+            var pending = rule.metrics
+            while let metric = pending.popLast() {
+                guard let next = inputs[metric], recorded.insert(metric).inserted else { continue }
+                guard recorded.count <= maxDependencyCount else {
+                    throw FakeConsulError(
+                        "\(file):\(rule.line):\(rule.column): \(rule.name) depends on too many recorded metrics; "
+                            + "the limit is \(maxDependencyCount)"
+                    )
+                }
+                pending += next
+            }
+        }
     }
 
     private static func rules(of source: RuleSource, in file: String) throws(FakeConsulError) -> [Rule] {
@@ -94,11 +134,10 @@ struct RuleFile: Sendable {
             let written = source.content.list("groups")[number]
             let path = "\(prefix)groups[\(number)]."
             try written.requireList("rules", at: path)
+            let ofGroup = written.unknownFields.map { path + $0 }
             for (index, definition) in group.rules.enumerated() {
                 let rulePath = path + "rules[\(index)]."
-                let unknownFields =
-                    written.unknownFields.map { path + $0 }
-                    + written.list("rules")[index].unknownFields.map { rulePath + $0 }
+                let unknownFields = ofGroup + written.list("rules")[index].unknownFields.map { rulePath + $0 }
                 rules.append(
                     try Rule(definition, of: group, at: rulePath, in: source.document, of: file, unknownFields.first)
                 )
@@ -162,16 +201,21 @@ extension JSONValue {
     private static let knownFields = (Group.codecs[0].members + RuleDefinition.codecs[0].members).map(\.name)
 
     /// The fields of a group or a rule that another evaluator, such as vmalert, may know. A field that is only
-    /// misspelled or misplaced is not among them, so that it gets an error.
+    /// misspelled or misplaced is not among them, so that it gets an error, and so does an object with too many fields.
     fileprivate var unknownFields: [String] {
-        members.map(\.name).filter {
+        guard members.count <= StrictObject.maxFieldCount else { return [] }
+        return members.map(\.name).filter {
             !Self.knownFields.contains($0) && SpellingSuggestion.hint(for: $0, among: Self.knownFields) == nil
         }
     }
 
     /// A rule file without the unknown fields of its groups and rules.
     fileprivate var withoutUnknownFields: JSONValue {
-        let strip = { (item: JSONValue) in item.keepingMembers { !item.unknownFields.contains($0) } }
+        func strip(_ item: JSONValue) -> JSONValue {
+            let unknown = Set(item.unknownFields)
+            return item.keepingMembers { !unknown.contains($0) }
+        }
+
         return replacing("groups") { strip($0).replacing("rules", strip) }
     }
 
@@ -247,10 +291,12 @@ extension RuleFile.Rule {
         case .success(let parsed):
             query = parsed
             syntaxError = nil
+            exceedsLimit = false
         case .failure(let error):
             let before = String(decoding: definition.expression.utf8.prefix(error.offset).suffix(24), as: UTF8.self)
             let location = error.offset == 0 ? "at the start" : "after \(GoQuote.quote(before))"
             query = .unreadable
+            exceedsLimit = error.exceedsLimit
             syntaxError = describe("\(error.reason), \(location)", at: path)
         }
 
@@ -385,6 +431,10 @@ extension Field<JSONValue> {
 
             guard case .object(let members) = json else {
                 throw FakeConsulError("must be a map of strings", field: name)
+            }
+
+            guard members.count <= StrictObject.maxFieldCount else {
+                throw FakeConsulError("must have at most \(StrictObject.maxFieldCount) entries", field: name)
             }
 
             for (label, text) in members {

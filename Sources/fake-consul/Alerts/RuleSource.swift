@@ -19,6 +19,7 @@ struct RuleSource {
         var sources: [RuleSource] = []
         var hasResources = false
         var isConfiguration = false
+        var aliasedSize = 0
 
         do throws(LocatedDocument.Failure) {
             for document in try LocatedDocument.documents(parsingYAML: text) {
@@ -28,7 +29,7 @@ struct RuleSource {
                     sources.append(RuleSource(document: document, content: document.value, path: ""))
                 } else {
                     hasResources = true
-                    sources += try inResource(document.value, at: "", of: document, lines: lines)
+                    sources += try inResource(document.value, at: "", of: document, lines: lines, &aliasedSize)
                 }
             }
         } catch {
@@ -57,7 +58,8 @@ struct RuleSource {
         _ resource: JSONValue,
         at prefix: String,
         of document: LocatedDocument,
-        lines: [ArraySlice<UInt8>]
+        lines: [ArraySlice<UInt8>],
+        _ aliasedSize: inout Int
     ) throws(LocatedDocument.Failure) -> [RuleSource] {
         var sources: [RuleSource] = []
         switch resource.text("kind") {
@@ -71,7 +73,8 @@ struct RuleSource {
             )
         case "ConfigMap":
             for (key, value) in resource["data"]?.members ?? [] where isRuleFile(value.text) {
-                let embedded = try document.embeddedYAML(value.text, at: "\(prefix)data.\(key)", lines: lines)
+                let path = "\(prefix)data.\(key)"
+                let embedded = try document.embeddedYAML(value.text, at: path, lines: lines, aliasedSize: &aliasedSize)
                 sources.append(RuleSource(document: embedded, content: embedded.value, path: ""))
             }
         case "List":
@@ -80,7 +83,8 @@ struct RuleSource {
                     item,
                     at: "\(prefix)items[\(number)].",
                     of: document,
-                    lines: lines
+                    lines: lines,
+                    &aliasedSize
                 )
             }
         default:

@@ -5,6 +5,14 @@ import Scenarios
 
 /// Anchors (`&name`), aliases (`*name`) and merge keys (`<<`).
 extension YAMLParser {
+    /// An anchored value with its measurements, so that an alias doesn't have to traverse it.
+    struct Anchor {
+        let value: JSONValue
+        /// The size of its text, with its aliases written out.
+        let size: Int
+        let levels: Int
+    }
+
     /// Aliases of aliases grow exponentially, so a small file could exhaust memory.
     private static let maxAliasedSize = 4 << 20
 
@@ -18,16 +26,35 @@ extension YAMLParser {
         return name
     }
 
+    /// Reads the value after an anchor, and stores it for later aliases.
+    mutating func define(
+        _ name: String,
+        _ read: (inout YAMLParser) throws(Failure) -> JSONValue
+    ) throws(Failure) -> JSONValue {
+        let (start, outerDepth) = (cursor.offset + aliasedSize, greatestDepth)
+        greatestDepth = depth
+        let value = try read(&self)
+        anchors[name] = Anchor(value: value, size: cursor.offset + aliasedSize - start, levels: greatestDepth - depth)
+        greatestDepth = max(greatestDepth, outerDepth)
+        return value
+    }
+
     mutating func alias() throws(Failure) -> JSONValue {
         let start = cursor.position
         let name = try anchorName()
-        guard let value = anchors[name] else { throw failure("unknown anchor \(name)", at: start) }
+        guard let anchor = anchors[name] else { throw failure("unknown anchor \(name)", at: start) }
 
-        aliasedSize += value.json.count
-        guard aliasedSize <= Self.maxAliasedSize, depth + Self.nesting(of: value) <= Self.maxNesting else {
-            throw failure("aliases make the document too large", at: start)
+        aliasedSize += anchor.size
+        guard aliasedSize <= Self.maxAliasedSize else {
+            let limit = "they can repeat at most \(Self.maxAliasedSize >> 20) MiB"
+            throw failure("aliases make the document too large; " + limit, at: start)
         }
-        return value
+
+        greatestDepth = max(greatestDepth, depth + anchor.levels)
+        guard greatestDepth <= Self.maxNesting else {
+            throw failure(nestedTooDeeply(limit: Self.maxNesting), at: start)
+        }
+        return anchor.value
     }
 
     /// Returns a mapping with the members of its merge key. Its own members win, and then the earlier ones.
@@ -48,9 +75,5 @@ extension YAMLParser {
         let name = unquoted(before: " \t,[]{}")
         guard !name.isEmpty else { throw failure("expected the name of an anchor") }
         return String(decoding: name, as: UTF8.self)
-    }
-
-    private static func nesting(of value: JSONValue) -> Int {
-        (value.elements + value.members.map(\.value)).map { nesting(of: $0) + 1 }.max() ?? 0
     }
 }

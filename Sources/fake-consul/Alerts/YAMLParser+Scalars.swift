@@ -323,8 +323,7 @@ extension YAMLParser {
                 }
             }
 
-            let memberPath = path.isEmpty ? name : path + "." + name
-            let location = isList ? "\(path)[\(name)]" : memberPath
+            let location = isList ? path.extendingPath(with: "[\(name)]") : path.extendingPath(withKey: name)
             members.append((name, try flowValue(at: location)))
             try skipSpace()
 
@@ -361,9 +360,7 @@ extension YAMLParser {
         if let name = try anchor() {
             try enter()
             defer { leave() }
-            let value = try flowValue(at: path)
-            anchors[name] = value
-            return value
+            return try define(name) { parser throws(Failure) in try parser.flowValue(at: path) }
         }
 
         switch cursor.byte {

@@ -31,11 +31,14 @@ extension LocatedDocument {
     /// If the string is a literal block (`|`), the result has the positions in the outer file. Otherwise every position
     /// is that of the value's key.
     ///
-    /// - Parameter lines: the lines of the outer file.
+    /// - Parameters:
+    ///   - lines: the lines of the outer file.
+    ///   - aliasedSize: the size that aliases have repeated in the file's embedded documents, which share one limit.
     func embeddedYAML(
         _ text: String,
         at path: String,
-        lines: [ArraySlice<UInt8>]
+        lines: [ArraySlice<UInt8>],
+        aliasedSize: inout Int
     ) throws(Failure) -> LocatedDocument {
         let key = locate(FakeConsulError("", field: path))
         let indentation = Self.indentation(ofBlock: text, in: lines.dropFirst(key.line))
@@ -45,9 +48,11 @@ extension LocatedDocument {
         }
 
         do throws(Failure) {
-            let inner = try LocatedDocument(parsingYAML: Array(text.utf8))
-            let positions = inner.positions.mapValues { outerPosition($0.line, $0.column) }
-            return LocatedDocument(value: inner.value, positions: positions)
+            var parser = YAMLParser(Array(text.utf8), aliasedSize: aliasedSize)
+            let value = try parser.document()
+            aliasedSize = parser.aliasedSize
+            let positions = parser.positions.mapValues { outerPosition($0.line, $0.column) }
+            return LocatedDocument(value: value, positions: positions)
         } catch {
             let position = outerPosition(error.line, error.column)
             throw Failure(line: position.line, column: position.column, reason: error.reason)
@@ -73,18 +78,20 @@ struct YAMLParser {
     private(set) var positions: [String: TextPosition] = [:]
     var cursor: YAMLCursor
     private(set) var depth = 0
-    var anchors: [String: JSONValue] = [:]
-    /// The total size of the values that aliases have repeated.
-    var aliasedSize = 0
+    var anchors: [String: Anchor] = [:]
+    /// The total size of the text that aliases have repeated.
+    var aliasedSize: Int
+    /// The greatest depth since the start of the innermost anchor, including the values of aliases.
+    var greatestDepth: Int = 0
 
     static let maxNesting = 32
     /// The longest key on one line (YAML 1.2 §7.4.2).
     static let maxKeyLength = 1_024
-    /// Positions aren't recorded for longer paths, so that a malicious file can't exhaust memory.
-    private static let maxPathLength = 256
 
-    init(_ text: [UInt8]) {
+    /// - Parameter aliasedSize: the size that aliases have repeated in other parts of the same file.
+    init(_ text: [UInt8], aliasedSize: Int = 0) {
         cursor = YAMLCursor(text)
+        self.aliasedSize = aliasedSize
     }
 
     /// Reads the only document of a file.
@@ -124,8 +131,9 @@ struct YAMLParser {
 
     mutating func enter() throws(Failure) {
         depth += 1
+        greatestDepth = max(greatestDepth, depth)
         if depth > Self.maxNesting {
-            throw failure("nested too deeply")
+            throw failure(nestedTooDeeply(limit: Self.maxNesting))
         }
     }
 
@@ -134,7 +142,7 @@ struct YAMLParser {
     }
 
     mutating func recordPosition(_ path: String, at position: TextPosition? = nil) {
-        if path.utf8.count <= Self.maxPathLength, positions[path] == nil {
+        if positions[path] == nil {
             positions[path] = position ?? cursor.position
         }
     }
@@ -150,8 +158,9 @@ struct YAMLParser {
             case UInt8(ascii: "#"):
                 _ = cursor.takeLine()
                 isIndentation = true
-            case UInt8(ascii: "\t") where isIndentation && !cursor.isAtBlankLine:
-                throw failure("tabs are not allowed for indentation: use spaces")
+            case UInt8(ascii: "\t") where isIndentation:
+                guard cursor.isAtBlankLine else { throw failure("tabs are not allowed for indentation: use spaces") }
+                cursor.skipBlanks()
             case let byte where byte.isBlank:
                 cursor.advance()
             default:
@@ -176,9 +185,7 @@ struct YAMLParser {
                 throw failure(Self.noAnchoredKeys, at: start)
             }
             try skipSpace()
-            let value = try block(in: parent, at: path)
-            anchors[name] = value
-            return value
+            return try define(name) { parser throws(Failure) in try parser.block(in: parent, at: path) }
         }
 
         if cursor.isAtDash {
@@ -199,7 +206,7 @@ struct YAMLParser {
         while cursor.isAtDash, cursor.column == column, !cursor.isAtMarker {
             cursor.advance()
             try skipSpace()
-            elements.append(try block(in: column, at: "\(path)[\(elements.count)]"))
+            elements.append(try block(in: column, at: path.extendingPath(with: "[\(elements.count)]")))
             try skipSpace()
         }
 
@@ -222,7 +229,7 @@ struct YAMLParser {
                 throw failure("duplicate key \(key)", at: position)
             }
 
-            let memberPath = path.isEmpty ? key : path + "." + key
+            let memberPath = path.extendingPath(withKey: key)
             recordPosition(memberPath, at: position)
             members.append((key, try member(in: start.column, at: memberPath)))
             try skipSpace()
@@ -254,9 +261,7 @@ struct YAMLParser {
     private mutating func member(in column: Int, at path: String) throws(Failure) -> JSONValue {
         cursor.skipBlanks()
         if let name = try anchor() {
-            let value = try member(in: column, at: path)
-            anchors[name] = value
-            return value
+            return try define(name) { parser throws(Failure) in try parser.member(in: column, at: path) }
         }
 
         if !cursor.isAtLineEnd {
@@ -311,7 +316,7 @@ struct YAMLParser {
 /// A read position in YAML input.
 struct YAMLCursor {
     private let text: [UInt8]
-    private var offset = 0
+    private(set) var offset = 0
     private(set) var line = 1
     /// The 1-based column, in characters.
     private(set) var column = 1

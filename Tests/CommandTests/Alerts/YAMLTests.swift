@@ -82,7 +82,15 @@ struct YAMLTests {
         let error = #expect(throws: LocatedDocument.Failure.self) {
             try LocatedDocument(parsingYAML: Array(text.utf8))
         }
-        expectEqual(error?.reason, "aliases make the document too large")
+        expectEqual(error?.reason, "aliases make the document too large; they can repeat at most 4 MiB")
+    }
+
+    @Test func aliases_cannotNestWithoutLimit() {
+        let text = "- &a []\n" + String(repeating: "- &a [*a]\n", count: 40)
+        let error = #expect(throws: LocatedDocument.Failure.self) {
+            try LocatedDocument(parsingYAML: Array(text.utf8))
+        }
+        expectEqual(error?.reason, "nested too deeply; the limit is 32 levels")
     }
 
     @Test func errors_haveLineAndColumn() throws {

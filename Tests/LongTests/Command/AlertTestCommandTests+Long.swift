@@ -16,8 +16,8 @@ extension AlertTestCommandTests {
     private static let wrongUnit =
         "{alert: Slow, expr: 'rate(consul_kvs_apply_sum[2m]) / rate(consul_kvs_apply_count[2m]) > 0.5'}"
     private static let sixHours = "{alert: Slow, expr: 'avg_over_time(up[6h]) < 0.5'}"
-    /// Prometheus accepts this expression, but it is nested too deeply for us.
-    private static let unreadable = String(repeating: "(", count: 70) + "x" + String(repeating: ")", count: 70)
+    /// Prometheus accepts this expression, but its offset is too long for us.
+    private static let unreadable = "x offset 200y"
     private static let unreadableAlert = down + ", {alert: Deep, expr: \(unreadable) > 0}"
     private static let readerOfUnreadable =
         down + ", {record: deep, expr: \(unreadable)}, {alert: Reader, expr: deep > other}"

@@ -209,6 +209,27 @@ struct LargeInputTests {
         expect(world.text("PUT", "/v1/kv/after", "x").text, hasPrefix: "true")
     }
 
+    @Test(arguments: ["catalog/services", "query/x/execute", "health/service/x?" + list(5_000, "&") { "tag=\($0)" }])
+    func manyTags_areReadAtBoundedCost(path: String) throws {
+        let world = try TestWorld()
+        let tags = "\"Tags\":[" + Self.list(30_000) { "\"\($0)\"" } + "]"
+        world.write("/v1/agent/service/register", "{\"Name\":\"x\",\(tags)}")
+        _ = world.text("POST", "/v1/query", "{\"Name\":\"x\",\"Service\":{\"Service\":\"x\",\(tags)}}")
+
+        var text = ""
+        expectLessThan(relativeCost { text = world.text("GET", "/v1/" + path).text }, 100)
+        expect(text.contains("\"29999\""))
+    }
+
+    @Test func longKeysAndManyKeys_ofAFile_areReadAtBoundedCost() throws {
+        let long = String(repeating: "k", count: 100_000) + " = [" + Self.list(20_000) { _ in "1" } + "]\n"
+        let text = long + Self.list(30_000, "\n") { "k\($0) = 1" }
+        var document: LocatedDocument?
+        expectLessThan(relativeCost { document = try? LocatedDocument(parsing: Array(text.utf8), lists: []) }, 100)
+        expectEqual(document?.value.members.count, 30_001)
+        expectLessThan(document?.positions.keys.reduce(0) { $0 + $1.utf8.count } ?? .max, text.utf8.count)
+    }
+
     /// The parser buffers no more than its limit of a 100 MB body.
     @Test(arguments: [false, true])
     func largeBody_isNotKeptInMemory(declared: Bool) {

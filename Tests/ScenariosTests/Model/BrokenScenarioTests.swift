@@ -19,6 +19,12 @@ struct BrokenScenarioTests {
         )
     }
 
+    @Test func faultThatOutlastsTheDuration_isAccepted() throws {
+        let scenario = try Scenario(parsing: #"duration = "1m"  step { crash = "s1"  for = "9999h" }"#, name: "a.hcl")
+        try scenario.check()
+        expectEqual(scenario.steps.count, 1)
+    }
+
     @Test func severalMistakes_areReported_inFileOrder() {
         let file = """
             servers = 3
@@ -157,6 +163,13 @@ struct BrokenScenarioTests {
         expect { that = "orders errors < 5%" } ⇒ 1:10: that: unknown condition; did you mean errors of orders?
         load "a" { writers = 5 keys = "a/" } expect { never = "holders of a > 1" } ⇒ 1:47: never: holders needs lockers or like, but a has writers
         expect { that = "errors < 5s" } ⇒ 1:10: that: errors must be compared with a number or a percentage
+        expect { that = "outage < 2562047h" } load "a" { writers = 1 keys = "a/" } ⇒ 1:1: expect: a scenario can last at most 168h
+        expect { that = "leader elected" within = "200h" } ⇒ 1:1: expect: a scenario can last at most 168h
+        step { advance = "80000h" } ⇒ 1:1: step: a scenario can last at most 168h
+        step { put = "a" times = 1000 every = "1h" } ⇒ 1:1: step: a scenario can last at most 168h
+        step { crash = "s1" for = "100h" } step { put = "a" wait = "100h" } ⇒ 1:36: step: a scenario can last at most 168h
+        given { crash = "s1" for = "200h" } ⇒ 1:22: for: a scenario can last at most 168h
+        given { advance = "200h" } duration = "1m" ⇒ 1:9: advance: a scenario can last at most 168h
         expect { that = "errors of" } ⇒ 1:10: that: expected a name after "of"
         expect { that = "errors < " } ⇒ 1:10: that: expected a value after <
         expect { that = "errors of orders" } ⇒ 1:10: that: expected a comparison such as errors of orders < 5

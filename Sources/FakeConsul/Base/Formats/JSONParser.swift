@@ -13,22 +13,31 @@ struct JSONParser {
     }
 
     /// Go's limit on nesting.
-    static let maxDepth = 10_000
-    /// Values nested deeper than this are validated but read as null, because deallocating a tree recurses to its
-    /// depth.
-    static let maxRetainedDepth = 500
+    private static let maxDepthOfGo: Int = 10_000
+    /// Our limit for files and requests. Writing, comparing and deallocating a value recurse to its depth.
+    static let maxDepth: Int = 500
+    /// The limit for documents that we may have written ourselves, which wrap accepted values in further levels.
+    static let maxWrappedDepth: Int = maxDepth + 100
 
-    /// Parses a document. Throws Go's errors: `EOF` for an empty stream, `unexpected EOF` for a truncated one.
-    static func parse(_ bytes: [UInt8], _ framing: Framing = .stream) throws(JSONError) -> JSONValue {
+    /// Parses a document. Throws Go's errors: `EOF` for an empty stream, `unexpected EOF` for a truncated one. A
+    /// document that only Go would accept, because it is deeper than `maxDepth`, gets an error that names the limit.
+    static func parse(
+        _ bytes: [UInt8],
+        _ framing: Framing = .stream,
+        maxDepth: Int = maxDepth
+    ) throws(JSONError) -> JSONValue {
         try bytes.withUnsafeBufferPointer { (input) throws(JSONError) -> JSONValue in
-            var parser = JSONParser(input: input, framing: framing)
+            var parser = JSONParser(input: input, framing: framing, depthLimit: maxDepth)
             return try parser.document()
         }
     }
 
     let input: UnsafeBufferPointer<UInt8>
     let framing: Framing
+    let depthLimit: Int
     var position = 0
+    /// True once the document has exceeded `depthLimit`. The rest is still checked, because Go's errors come first.
+    private var isTooDeep: Bool = false
     /// The finished values in all open containers, innermost last.
     private var values: [JSONValue] = []
     private var names: [String] = []
@@ -60,6 +69,9 @@ struct JSONParser {
             }
         }
 
+        guard !isTooDeep else {
+            throw JSONError("exceeded max depth: fake-consul reads JSON with at most \(depthLimit) levels")
+        }
         return values[0]
     }
 
@@ -108,7 +120,8 @@ struct JSONParser {
     private mutating func openContainer(_ byte: UInt8) throws(JSONError) -> Expectation {
         let isObject = byte == UInt8(ascii: "{")
         open.append(Container(isObject: isObject, firstValue: values.count, firstName: names.count))
-        guard open.count <= Self.maxDepth else { throw unexpected(byte, "exceeded max depth") }
+        guard open.count <= Self.maxDepthOfGo else { throw unexpected(byte, "exceeded max depth") }
+        isTooDeep = isTooDeep || open.count > depthLimit
         position += 1
         return isObject ? .keyOrEnd : .valueOrEnd
     }
@@ -137,7 +150,7 @@ struct JSONParser {
     private mutating func close() -> Expectation {
         let container = open.removeLast()
         var value = JSONValue.null
-        if open.count < Self.maxRetainedDepth {
+        if !isTooDeep {
             value = container.isObject ? object(container) : .array(Array(values[container.firstValue...]))
         }
 

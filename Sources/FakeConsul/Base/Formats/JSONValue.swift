@@ -58,7 +58,7 @@ extension JSONValue: Equatable {
 
     /// Parses a whole document. Returns nil if it is invalid.
     package static func reading(_ bytes: [UInt8]) -> JSONValue? {
-        try? JSONParser.parse(bytes, .whole)
+        try? JSONParser.parse(bytes, .whole, maxDepth: JSONParser.maxWrappedDepth)
     }
 
     /// Parses a document.

@@ -165,7 +165,7 @@ struct LooseObjectReader {
 
         switch input.value {
         case .object(let members):
-            return members.map { ($0.name, LocatedValue(value: $0.value, path: "\(input.path)[\($0.name)]")) }
+            return Self.entries(members, at: input.path)
         case .array(let elements) where options.isWeak || canRepeat:
             return elements.enumerated().flatMap { index, element -> [(name: String, located: LocatedValue)] in
                 guard case .object(let members) = element else {
@@ -173,14 +173,19 @@ struct LooseObjectReader {
                     return []
                 }
 
-                return members.map {
-                    ($0.name, LocatedValue(value: $0.value, path: "\(input.path)[\(index)][\($0.name)]"))
-                }
+                return Self.entries(members, at: "\(input.path)[\(index)]")
             }
         default:
             rejectKind(input)
             return nil
         }
+    }
+
+    private static func entries(
+        _ members: [(name: String, value: JSONValue)],
+        at path: String
+    ) -> [(name: String, located: LocatedValue)] {
+        members.map { ($0.name, LocatedValue(value: $0.value, path: path.extendingPath(with: "[\($0.name)]"))) }
     }
 
     mutating func rejectKind(_ input: LocatedValue) {

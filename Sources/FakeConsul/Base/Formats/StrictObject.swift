@@ -17,6 +17,7 @@ package struct StrictObject {
 
     /// The default limit for a string, in bytes.
     static let maxStringLength = 8192
+    package static let maxFieldCount: Int = 256
 
     init(_ body: [UInt8]) throws(FakeConsulError) {
         let value: JSONValue
@@ -37,8 +38,8 @@ package struct StrictObject {
 
         self.path = path
         self.members = members
-        guard members.count <= 256 else {
-            throw FakeConsulError("must have at most 256 fields", field: errorPath)
+        guard members.count <= Self.maxFieldCount else {
+            throw FakeConsulError("must have at most \(Self.maxFieldCount) fields", field: errorPath)
         }
 
         for (position, member) in members.enumerated() where index(of: member.name) != position {

@@ -240,10 +240,12 @@ extension ServiceQuery {
     }
 
     private func matchesTags(_ service: NodeService) -> Bool {
-        (tags ?? []).allSatisfy { tag in
-            guard tag.utf8.first == UInt8(ascii: "!") else { return service.hasTags([tag]) }
-            return !service.hasTags([String(tag.dropFirst())])
-        }
+        let isNegated = { (tag: String) -> Bool in tag.utf8.first == UInt8(ascii: "!") }
+        let all = tags ?? []
+        return service.hasTags(
+            all.filter { !isNegated($0) },
+            without: all.filter(isNegated).map { String($0.dropFirst()) }
+        )
     }
 }
 

@@ -139,7 +139,7 @@ extension LocalAgent {
         do throws(FormatError) {
             let shape = JSONStruct.plain("agent.\(type)", unknownFields: .ignored)
             let value = try JSONObjectReader.read(
-                JSONParser.parse(file, .whole),
+                JSONParser.parse(file, .whole, maxDepth: JSONParser.maxWrappedDepth),
                 shape,
                 rejectsUnknown: false,
                 release: .newest,

@@ -150,7 +150,7 @@ extension JSONValue: BinaryCodable {
     }
 
     package init(from reader: inout BinaryReader) throws(FormatError) {
-        try self.init(parsing: reader.bytes())
+        self = try JSONParser.parse(reader.bytes(), .whole, maxDepth: JSONParser.maxWrappedDepth)
     }
 }
 

@@ -134,12 +134,13 @@ extension WatchSet {
 }
 
 extension NodeService {
-    /// Returns true if the instance has all of these tags, ignoring case.
-    func hasTags(_ wanted: [String]) -> Bool {
-        wanted.allSatisfy { tag in
-            let tag = tag.lowercased()
-            return tags?.contains { $0.lowercased().hasSameBytes(as: tag) } ?? false
-        }
+    /// Returns true if the instance has all wanted tags and no excluded one, ignoring case.
+    func hasTags(_ wanted: [String], without excluded: [String] = []) -> Bool {
+        guard !wanted.isEmpty || !excluded.isEmpty else { return true }
+
+        let own = Set<KVKey>((tags ?? []).map { KVKey($0.lowercased()) })
+        let has = { (tag: String) -> Bool in own.contains(KVKey(tag.lowercased())) }
+        return wanted.allSatisfy(has) && !excluded.contains(where: has)
     }
 }
 
@@ -296,10 +297,12 @@ struct ServiceTags: JSONWritable {
     /// - Parameter order: returns the tags of a service in their order for the response.
     init(of records: [Stored<ServiceRecord>], order: ([String]) -> [String] = { $0 }) {
         var tags: [KVKey: [String]] = [:]
+        // Unlike strings, keys are compared by their bytes.
+        var known: [KVKey: Set<KVKey>] = [:]
         for record in records {
             let service = record.value.service
             let name = KVKey(service.name)
-            for tag in service.tags ?? [] where !(tags[name]?.contains { $0.hasSameBytes(as: tag) } ?? false) {
+            for tag in service.tags ?? [] where known[name, default: []].insert(KVKey(tag)).inserted {
                 tags[name, default: []].append(tag)
             }
 

@@ -156,7 +156,7 @@ package enum ConfigurationLoader {
             } else if stat(path, &found) != 0 {
                 throw FormatError("seed data: \(path): \(SystemError.last.message)")
             } else if found.st_mode & S_IFMT == S_IFDIR {
-                try reject(if: depth > maxSeedDepth, "seed data: \(path) is nested too deeply")
+                try reject(if: depth > maxSeedDepth, "seed data: \(path) is \(nestedTooDeeply(limit: maxSeedDepth))")
                 let prefix = path.hasSuffix("/") ? path : path + "/"
                 let names = try names(in: path)
                 pending += names.reversed().map { (prefix + $0, depth + 1) }

@@ -130,7 +130,7 @@ struct JSONParserTests {
 
     @Test func nesting_isLimitedAsInGo() throws {
         let deep = String(repeating: "[", count: 10_000) + String(repeating: "]", count: 10_000)
-        _ = try parsed(deep)
+        expectEqual(errorMessage(deep, .whole), "exceeded max depth: fake-consul reads JSON with at most 500 levels")
         expectEqual(errorMessage("[" + deep + "]", .whole), "invalid character '[' exceeded max depth")
         expectEqual(
             errorMessage(String(repeating: "{\"a\":", count: 200_000), .stream),
@@ -142,6 +142,15 @@ struct JSONParserTests {
             errorMessage(String(repeating: "[", count: 10_000) + "x", .whole),
             "invalid character 'x' looking for beginning of value"
         )
+    }
+
+    @Test func deepestDocument_isKeptWhole_evenIfItIsStoredInsideAnother() throws {
+        let deepest = String(repeating: "[", count: 500) + "1" + String(repeating: "]", count: 500)
+        try expectEqual(parsed(deepest).orderedJSON, deepest)
+        #expect(throws: FormatError.self) { try parsed("[" + deepest + "]") }
+
+        let wrapped = JSONValue.array([try parsed(deepest)])
+        try expectEqual(JSONValue(binaryEncoding: wrapped.binaryEncoding), wrapped)
     }
 
     @Test func largeArray_isParsedCompletely() throws {

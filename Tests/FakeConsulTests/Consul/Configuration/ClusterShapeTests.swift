@@ -73,6 +73,12 @@ struct ClusterShapeTests {
         (["-sim-servers=-3"], #"simulation: datacenter "dc1" must have at least 1 server, not -3"#),
         (["-sim-clients=-1"], #"simulation: datacenter "dc1" must have at least 0 clients, not -1"#),
         (["-sim-datacenters=dc1=3,dc2=0+4"], #"simulation: datacenter "dc2" must have at least 1 server, not 0"#),
+        (["-sim-servers=51"], #"simulation: datacenter "dc1" must have at most 50 servers, not 51"#),
+        (["-sim-datacenters=" + sizes(3_000, servers: 1)], "simulation: must have at most 100 datacenters, not 3000"),
+        (
+            ["-sim-datacenters=" + sizes(11, servers: 50)],
+            "simulation: must have at most 500 servers in all datacenters"
+        ),
         (["-sim-servers=900", "-sim-clients=19101"], "simulation: must have at most 20000 agents"),
         (
             [
@@ -154,4 +160,8 @@ struct ClusterShapeTests {
         try expectEqual(load(["-dev", "-sim-servers=3", "-node=x"]).warnings, [message])
         try expectEqual(load(["-dev", "-sim-servers=1", "-node=x"]).warnings, [])
     }
+}
+
+private func sizes(_ count: Int, servers: Int) -> String {
+    (0..<count).map { "dc\($0)=\(servers)" }.joined(separator: ",")
 }

@@ -84,10 +84,15 @@ struct SnapshotEndpointTests {
     }
 
     @Test func deepestDocument_roundTrips() throws {
-        let nested = String(repeating: "[", count: 2000) + String(repeating: "]", count: 2000)
+        let nested = String(repeating: "[", count: 498) + String(repeating: "]", count: 498)
         let entry = #"{"Kind":"proxy-defaults","Name":"global","Config":{"a":\#(nested)}}"#
         world.write("/v1/config", entry)
+        let tooDeep = world.text("PUT", "/v1/config", entry.replacing("[]", with: "[[]]"))
+        expectEqual(tooDeep.status, 400)
+        expect(tooDeep.text, contains: "at most 500 levels")
+
         let before = world.send("GET", "/v1/config/proxy-defaults/global").body
+        expectAtLeast(before.count { $0 == UInt8(ascii: "[") }, 497)
         let archive = world.send("GET", "/v1/snapshot")
         expectEqual(world.text("DELETE", "/v1/config/proxy-defaults/global").status, 200)
         expectEqual(world.send("PUT", "/v1/snapshot", body: archive.body).status, .ok)

@@ -30,7 +30,8 @@ extension FilterParser {
 
         depth += 1
         defer { depth -= 1 }
-        let node = depth > Self.maximumDepth ? reject("Expression is nested too deeply") : alternatives()
+        let isTooDeep = depth > Self.maximumDepth
+        let node = isTooDeep ? reject("Expression is " + nestedTooDeeply(limit: Self.maximumDepth)) : alternatives()
         groups[start] = (node, cursor)
         return node
     }

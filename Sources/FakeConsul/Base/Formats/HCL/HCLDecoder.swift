@@ -24,7 +24,7 @@ struct HCLDecoder {
     private mutating func consumeBudget() throws(FormatError) {
         budget -= 1
         if budget < 0 {
-            throw FormatError("root: too many values")
+            throw FormatError("root: too many values; the limit is one value for each byte of the file")
         }
     }
 
@@ -72,7 +72,7 @@ struct HCLDecoder {
     private mutating func elements(_ name: String, _ source: HCLNode) throws(FormatError) -> [HCLValue] {
         var elements: [HCLValue] = []
         for (index, part) in try source.parts().enumerated() {
-            elements.append(try value("\(name)[\(index)]", part, over: nil, inList: true))
+            elements.append(try value(name.extendingPath(with: "[\(index)]"), part, over: nil, inList: true))
         }
         return elements
     }
@@ -81,7 +81,7 @@ struct HCLDecoder {
         var maps: [HCLValue] = []
         for (index, part) in try source.parts().enumerated() {
             try consumeBudget()
-            maps.append(.map(try map("\(name)[\(index)]", part)))
+            maps.append(.map(try map(name.extendingPath(with: "[\(index)]"), part)))
         }
         return maps
     }
@@ -106,7 +106,8 @@ struct HCLDecoder {
                 done.insert(bytes)
             }
 
-            map.set(try value("\(name).\(key.name)", part, over: map[bytes], inList: false), for: bytes)
+            let path = name.extendingPath(withKey: key.name)
+            map.set(try value(path, part, over: map[bytes], inList: false), for: bytes)
         }
 
         return map

@@ -29,13 +29,6 @@ struct HCLJSONParser {
     }
 
     private mutating func object() throws(FormatError) -> [HCLItem] {
-        depth += 1
-        defer { depth -= 1 }
-
-        if depth > HCLParser.maximumDepth {
-            throw FormatError("\(token.position): nested too deeply")
-        }
-
         var items: [HCLItem] = []
         repeat {
             do throws(FormatError) {
@@ -63,6 +56,12 @@ struct HCLJSONParser {
         }
 
         guard !keys.isEmpty else { throw FormatError("expected: STRING got: COLON") }
+
+        depth += keys.count
+        defer { depth -= keys.count }
+        if depth > HCLParser.maximumDepth {
+            throw FormatError("\(token.position): " + nestedTooDeeply(limit: HCLParser.maximumDepth))
+        }
         return HCLItem(keys: keys, value: try value())
     }
 

@@ -2,7 +2,7 @@
 
 /// Parses HCL like hashicorp/hcl v1.0.0, and is equally lenient.
 struct HCLParser {
-    /// The maximum nesting of blocks and lists. hashicorp/hcl has no limit.
+    /// The maximum nesting of blocks and lists. Each label of a block is a level too. hashicorp/hcl has no limit.
     static let maximumDepth = 128
 
     private var scanner: HCLScanner
@@ -106,6 +106,10 @@ struct HCLParser {
             }
         }
 
+        let labelCount = keys.dropFirst().count
+        depth += labelCount
+        defer { depth -= labelCount }
+
         let value: HCLNode
         let isArgument = token.kind == .assign
         switch token.kind {
@@ -142,6 +146,9 @@ struct HCLParser {
         while true {
             switch scan().kind {
             case .identifier, .string:
+                guard keys.count <= Self.maximumDepth else {
+                    throw syntaxError("too many labels; the limit is \(Self.maximumDepth) levels of blocks and labels")
+                }
                 keys.append(token)
             case .end:
                 return (keys, .endOfText)
@@ -176,7 +183,7 @@ struct HCLParser {
     private mutating func enter() throws(FormatError) {
         depth += 1
         if depth > Self.maximumDepth {
-            throw syntaxError("nested too deeply")
+            throw syntaxError(nestedTooDeeply(limit: Self.maximumDepth))
         }
     }
 

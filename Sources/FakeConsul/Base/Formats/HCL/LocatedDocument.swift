@@ -143,7 +143,7 @@ private struct Parser {
                 throw failure("missing closing ]", at: start)
             }
 
-            elements.append(try value(at: "\(path)[\(elements.count)]"))
+            elements.append(try value(at: path.extendingPath(with: "[\(elements.count)]")))
             if token.kind == .comma {
                 try next()
             } else if token.kind != .rightBracket, token.kind != .end {
@@ -158,7 +158,7 @@ private struct Parser {
     private mutating func enter() throws(LocatedDocument.Failure) {
         depth += 1
         if depth > Self.maxNesting {
-            throw failure("nested too deeply")
+            throw failure(nestedTooDeeply(limit: Self.maxNesting))
         }
     }
 
@@ -176,6 +176,7 @@ private struct Parser {
         try enter()
         defer { depth -= 1 }
         var members: [(name: String, value: JSONValue)] = []
+        var names: Set<String> = []
         var lists: [String: [JSONValue]] = [:]
 
         while token.kind != end {
@@ -185,7 +186,8 @@ private struct Parser {
 
             let start = token.position
             let name = try key()
-            let memberPath = path.isEmpty ? name : path + "." + name
+            let memberPath = path.extendingPath(withKey: name)
+            let isNew = names.insert(name).inserted
             let isBlock = token.kind != .assign && token.kind != .colon
 
             if isBlock, self.lists.contains(name) {
@@ -196,7 +198,7 @@ private struct Parser {
                     members.append((name, .null))
                 }
             } else {
-                if members.contains(where: { $0.name == name }) {
+                if !isNew {
                     throw failure("duplicate key \(name)", at: start)
                 }
 

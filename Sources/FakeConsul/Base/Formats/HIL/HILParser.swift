@@ -122,7 +122,10 @@ struct HILParser {
         .parse("expected \(wanted) but found \(found.description)", at: found.position)
     }
 
-    private var tooLarge: FormatError { .parse("expression is too large", at: peeked.position) }
+    private var tooLarge: FormatError {
+        let limits = "the limits are \(Self.maxDepth) levels and \(Self.maxOperators) operators"
+        return .parse("expression is too large; " + limits, at: peeked.position)
+    }
 
     private mutating func enter() throws(FormatError) {
         guard depth < Self.maxDepth else { throw tooLarge }

@@ -97,7 +97,7 @@ package struct MessagePackReader {
     package private(set) var position = 0
 
     /// The maximum nesting: enough for the deepest JSON document that the parser keeps, inside a snapshot record.
-    static let maxDepth = JSONParser.maxRetainedDepth + 16
+    static let maxDepth = JSONParser.maxDepth + 16
 
     package init(_ input: [UInt8]) {
         self.input = input
@@ -188,7 +188,7 @@ package struct MessagePackReader {
 
     /// Checks the depth and the number of elements. Each takes at least `size` bytes, so the input limits their number.
     private func check(_ count: Int, of size: Int, _ depth: Int) throws(FormatError) {
-        guard depth < Self.maxDepth else { throw decodingError("nested too deeply") }
+        guard depth < Self.maxDepth else { throw decodingError(nestedTooDeeply(limit: Self.maxDepth)) }
         guard count <= (input.count - position) / size else { throw FormatError("unexpected EOF") }
     }
 

@@ -133,6 +133,10 @@ extension DatacenterCopy {
         let (maxAgents, maxInstances) = (ClusterShape.maxAgentCount, InstanceSettings.maxInstances)
         try reject(if: servers.isEmpty, "it has no servers")
         try reject(if: servers.count(where: \.hasFailed) * 2 >= servers.count, "too many of its servers have failed")
+        try reject(
+            if: servers.count > ClusterShape.maxServersPerDatacenter,
+            "it has \(servers.count) servers, and the limit is \(ClusterShape.maxServersPerDatacenter)"
+        )
         try reject(if: agents.count > maxAgents, "it has \(agents.count) agents, and the limit is \(maxAgents)")
         try reject(
             if: instanceCount > maxInstances,

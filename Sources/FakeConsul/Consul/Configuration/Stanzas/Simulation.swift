@@ -206,6 +206,11 @@ struct ClusterShape: Sendable, Equatable {
     var datacenters: [Datacenter]
 
     static let maxAgentCount = 20_000
+    /// Every server keeps track of the servers of all datacenters, so the cost grows with the square of their number.
+    static let maxDatacenterCount: Int = 100
+    static let maxServerCount: Int = 500
+    /// The cost of forming a Raft group grows with the cube of its size. Real groups have up to seven servers.
+    static let maxServersPerDatacenter: Int = 50
 
     var agentCount: Int { datacenters.reduce(0) { $0 + $1.servers + $1.clients } }
 
@@ -320,6 +325,11 @@ extension ClusterShape {
     }
 
     private func check() throws(FormatError) {
+        try reject(
+            if: datacenters.count > Self.maxDatacenterCount,
+            "simulation: must have at most \(Self.maxDatacenterCount) datacenters, not \(datacenters.count)"
+        )
+
         var count = 0
         var names: Set<String> = []
         for datacenter in datacenters {
@@ -348,7 +358,18 @@ extension ClusterShape {
                     "simulation: must have at most \(Self.maxAgentCount) agents"
                 )
             }
+
+            try reject(
+                if: datacenter.servers > Self.maxServersPerDatacenter,
+                "simulation: datacenter \(name) must have at most \(Self.maxServersPerDatacenter) servers, "
+                    + "not \(datacenter.servers)"
+            )
         }
+
+        try reject(
+            if: datacenters.reduce(0) { $0 + $1.servers } > Self.maxServerCount,
+            "simulation: must have at most \(Self.maxServerCount) servers in all datacenters"
+        )
     }
 
     private func check(datacenter name: String?) throws(FormatError) {

@@ -69,6 +69,7 @@ struct HCLDecoderTests {
     @Test func repeatedCasings_cannotGrowWithoutBound() {
         let names = (0..<256).map { bits in (0..<8).map { bits >> $0 & 1 == 1 ? "A" : "a" }.joined() }
         let text = (0..<8).map { _ in names.map { "\($0) \"x\" {}\n" }.joined() }.joined()
-        #expect(throws: FormatError("root: too many values")) { try HCL.decode(text) }
+        let message = "root: too many values; the limit is one value for each byte of the file"
+        #expect(throws: FormatError(message)) { try HCL.decode(text) }
     }
 }

@@ -89,11 +89,19 @@ struct HCLParserTests {
         #expect(throws: FormatError.self) {
             try HCLParser.parse(nested(HCLParser.maximumDepth + 1, "[", "]"))
         }
-        #expect(throws: FormatError("At 1:389: nested too deeply")) {
+        #expect(throws: FormatError("At 1:389: nested too deeply; the limit is 128 levels")) {
             try HCLParser.parse(nested(50_000, "{a=", "}"))
         }
         #expect(throws: FormatError.self) {
             try HCLParser.parse(Array(String(repeating: "{\"a\":", count: 50_000).utf8))
         }
+    }
+
+    @Test(arguments: [("a ", 1_000, "{}", 1), ("a ", 100, "{", 2), (#"{"a" "#, 100, ":", 2)])
+    func labels_countAsLevels(start: String, labels: Int, end: String, blocks: Int) {
+        let block = start + String(repeating: #""x" "#, count: labels) + end
+        let text = String(repeating: block, count: blocks) + "1"
+        let error = #expect(throws: FormatError.self) { try HCLParser.parse(Array(text.utf8)) }
+        expect(error?.message ?? "", contains: "the limit is 128 levels")
     }
 }
