@@ -17,6 +17,7 @@ extension FakeConsul {
         return await withCheckedContinuation { continuation in
             let testbed = host.makeTestbedForPrograms()
             host.after(.zero) {
+                host.isolateScripts()
                 body(testbed, host.loop, { host.environmentForPrograms }) { continuation.resume(returning: $0) }
             }
             host.run()

@@ -32,6 +32,7 @@ final class UserCommandRun {
     init(_ command: [String], in process: AgentProcess) {
         self.command = command
         self.process = process
+        process.host.isolateScripts()
         launcher = ProgramLauncher(on: process.loop, inheritsStreams: true) {
             // A client reads CONSUL_HTTP_TOKEN by itself, so code that lacks a token would have all permissions.
             process.host.environmentForPrograms.map { variable in

@@ -2,6 +2,7 @@
 
 import FakeConsul
 import FakeConsulLibC
+import Scenarios
 
 /// Runs another program to completion, and collects its output.
 enum Tool {
@@ -19,33 +20,30 @@ enum Tool {
     ) throws(IOError) -> (status: Int32, output: String) {
         guard !files.isEmpty else { return try execute(arguments, environment) }
 
-        let folder = try makeFolder()
-        defer {
-            for file in files {
-                unlink("\(folder)/\(file.name)")
-            }
-            rmdir(folder)
+        let folder: TemporaryFolder
+        do {
+            folder = try TemporaryFolder(modeForRoot: 0o700)
+        } catch {
+            throw IOError(error.reason)
         }
+        defer { folder.remove() }
 
         for file in files {
-            try Files.replace("\(folder)/\(file.name)", with: file.content, syncs: false)
+            try Files.replace("\(folder.path)/\(file.name)", with: file.content, syncs: false)
         }
 
-        return try execute(arguments.dropLast() + ["\(folder)/\(arguments.last ?? "")"], environment)
-    }
-
-    private static func makeFolder() throws(IOError) -> String {
-        let parent = Environment["TMPDIR"] ?? "/tmp"
-        var path = Array("\(parent)/fake-consul-XXXXXX".utf8CString)
-        guard mkdtemp(&path) != nil else { throw IOError("mkdtemp \(parent): \(SystemError.last.message)") }
-        return String(decoding: path.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
+        return try execute(arguments.dropLast() + ["\(folder.path)/\(arguments.last ?? "")"], environment)
     }
 
     private static func execute(
         _ arguments: [String],
         _ environment: [String]
     ) throws(IOError) -> (status: Int32, output: String) {
-        let child = try ChildProcess(arguments, environment: environment)
+        let tag = ProcessTag()
+        ExitCleanup.add(.marked(tag.number))
+        defer { ExitCleanup.forget(.marked(tag.number)) }
+
+        let child = try ChildProcess(arguments, environment: environment + [tag.variable])
         defer { closeDescriptor(child.output) }
         var output: [UInt8] = []
         while true {

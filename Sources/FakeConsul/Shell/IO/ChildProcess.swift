@@ -6,11 +6,14 @@ package struct ChildProcess {
     package let id: pid_t
     /// The pipe with the command's output, which the caller must close. -1 if the command inherits our output.
     package let output: Int32
+    /// The command's process or its group, if `ExitCleanup` kills that when we end.
+    private let leftover: ExitCleanup.Item?
 
     /// Held while a new child has copies of all our descriptors, which would delay the effect of closing one.
     package static let spawnLock = Locked(())
 
     /// Starts a command in its own process group. Its stdin is empty, and its stdout and stderr go to one pipe.
+    /// The group is killed if this process ends before it has collected the command's status.
     ///
     /// - Parameters:
     ///   - environment: its environment variables, as `NAME=value`.
@@ -35,6 +38,8 @@ package struct ChildProcess {
         }
 
         output = ends.reader
+        leftover = .process(-id)
+        leftover.map(ExitCleanup.add)
     }
 
     /// Starts a command in the foreground, with our input and output.
@@ -44,16 +49,21 @@ package struct ChildProcess {
     ///   - input: a descriptor that it reads instead of our input.
     ///   - outputs: the descriptors that replace its stdout and stderr; empty for ours.
     ///   - hasOwnGroup: true to start a new process group, which can't read from our terminal.
+    ///   - endsWithUs: true to kill it, or its own group, if this process ends before it has collected the status.
     package init(
         inForeground arguments: [String],
         environment: [String],
         input: Int32? = nil,
         outputs: [Int32] = [],
-        hasOwnGroup: Bool = false
+        hasOwnGroup: Bool = false,
+        endsWithUs: Bool = false
     ) throws(IOError) {
         let path = try Self.find(arguments.first, environment)
         id = try Self.spawn(path, arguments, environment, input: input, outputs: outputs, hasOwnGroup: hasOwnGroup)
         output = -1
+        let target: pid_t = hasOwnGroup ? -id : id
+        leftover = endsWithUs ? .process(target) : nil
+        leftover.map(ExitCleanup.add)
     }
 
     /// Returns a pipe for a command's output.
@@ -88,6 +98,8 @@ package struct ChildProcess {
     package func collectStatus(afterSignal status: (Int32) -> Int32 = { 128 + $0 }) -> Int32? {
         var state: Int32 = 0
         guard waitpid(id, &state, WNOHANG) == id else { return nil }
+
+        leftover.map(ExitCleanup.forget)
         // Swift cannot import the macros of <sys/wait.h>. The low seven bits are the signal, the next byte is the
         // status.
         let signal = state & 0x7f

@@ -91,13 +91,23 @@ extension Host {
             settings += addressVariables(of: number, suffix: Self.variableSuffix(ofAgent: name))
         }
 
-        return Self.environment(for: configuration, setting: settings)
+        // On the real network, an inherited address can lead to a real Consul.
+        let inherited = Environment.all.filter { !Environment.namesConsul($0) }
+        return Self.environment(for: configuration, setting: settings, over: inherited)
+    }
+
+    /// Lets script checks, watches and `consul exec` find this simulation, and no other Consul. They get no token.
+    package func isolateScripts() {
+        externalTasks.scriptVariables = { [weak self] in
+            self?.environmentForPrograms.filter { !$0.hasPrefix("CONSUL_HTTP_TOKEN=") } ?? []
+        }
     }
 
     /// Returns this process's environment with these addresses, and without the settings for any other Consul.
     static func environment(
         for configuration: AgentConfiguration,
-        setting addresses: [(name: String, value: String?)]
+        setting addresses: [(name: String, value: String?)],
+        over inherited: [String] = Environment.all
     ) -> [String] {
         let release = configuration.simulation.release
         let settings: [(name: String, value: String?)] =
@@ -108,7 +118,7 @@ extension Host {
             ]
 
         let isNested = Environment[Self.enclosingVariable] != nil
-        let others = Environment.all.filter { variable in
+        let others = inherited.filter { variable in
             let name = variable.prefix { $0 != "=" }
             if isNested, name.hasPrefix("CONSUL_HTTP_ADDR_") || name.hasPrefix("CONSUL_DNS_ADDR_") {
                 return false

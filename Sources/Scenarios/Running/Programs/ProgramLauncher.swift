@@ -10,6 +10,9 @@ package final class ProgramLauncher {
     private let environment: () -> [String]
     private let inheritsStreams: Bool
     private var programs: [RunningProgram] = []
+    /// It marks the processes of all programs, including the daemons that a finished one has left.
+    private let tag = ProcessTag()
+    private var startCount: UInt = 0
 
     /// How long programs get to exit after SIGTERM.
     static let gracePeriod = Duration.seconds(10)
@@ -40,7 +43,10 @@ package final class ProgramLauncher {
         onErrorLine: ((String) -> Void)? = nil,
         onExit: @escaping (_ status: Int32, _ output: String) -> Void
     ) -> any ProgramHandle {
-        let program = RunningProgram(on: loop, onLine: onLine, onErrorLine: onErrorLine, onExit)
+        ExitCleanup.add(.marked(tag.number))
+        startCount += 1
+        let ownTag = ProcessTag(startCount, of: tag)
+        let program = RunningProgram(on: loop, tag: ownTag, onLine: onLine, onErrorLine: onErrorLine, onExit)
         programs.removeAll(where: \.isFinished)
         programs.append(program)
         program.start(command, ProgramLaunch.merge(variables, over: environment()), inheritsStreams: inheritsStreams)
@@ -99,6 +105,10 @@ package final class ProgramLauncher {
         for program in programs.takeAll() {
             program.kill()
         }
+        if !inheritsStreams, startCount > 0 {
+            tag.killProcesses()
+        }
+        ExitCleanup.forget(.marked(tag.number))
 
         done()
     }

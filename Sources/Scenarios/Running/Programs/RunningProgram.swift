@@ -22,11 +22,9 @@ final class RunningProgram: ProgramHandle {
     private let onErrorLine: ((String) -> Void)?
     private var pipes: [OutputPipe] = []
     private(set) var hasExited = false
-    /// The environment variable that identifies the program's children, even those that have left its process group.
-    private let variable = "FAKE_CONSUL_PROGRAM_\(UInt64.random(in: 0...UInt64.max))=1"
     private var isInOurGroup = false
-    /// Identifies the children that overwrite their environment. It needs an unlimited hard limit, so both are used.
-    private let tag = ProcessTag()
+    private var inheritsStreams = false
+    private let tag: ProcessTag
 
     var hasProcesses: Bool { !hasExited || !members.isEmpty }
     var isFinished: Bool { !pipes.contains(where: \.isOpen) && !hasProcesses }
@@ -35,6 +33,7 @@ final class RunningProgram: ProgramHandle {
 
     init(
         on loop: EventLoop,
+        tag: ProcessTag,
         onLine: ((String) -> Void)?,
         onErrorLine: ((String) -> Void)?,
         _ onExit: @escaping (Int32, String) -> Void
@@ -42,14 +41,16 @@ final class RunningProgram: ProgramHandle {
         self.onLine = onLine
         self.onErrorLine = onErrorLine
         self.loop = loop
+        self.tag = tag
         self.onExit = onExit
     }
 
     func start(_ command: [String], _ environment: [String], inheritsStreams: Bool) {
+        self.inheritsStreams = inheritsStreams
+        let variables = environment + [tag.variable]
         do throws(IOError) {
             if inheritsStreams {
                 isInOurGroup = terminalForegroundGroup() != nil
-                let variables = environment + (isInOurGroup ? [variable] : [])
                 var outputs: [Int32] = []
                 defer { outputs.forEach(closeDescriptor) }
                 for stream in onLine == nil ? [] : [STDOUT_FILENO, STDERR_FILENO] {
@@ -57,19 +58,22 @@ final class RunningProgram: ProgramHandle {
                     outputs.append(writer)
                     pipes.append(OutputPipe(reader, on: loop, copyingTo: stream, onLine: onLine))
                 }
-                child = try ChildProcess(
-                    inForeground: command,
-                    environment: variables,
-                    outputs: outputs,
-                    hasOwnGroup: !isInOurGroup
-                )
+                child = try tag.marking { () throws(IOError) in
+                    try ChildProcess(
+                        inForeground: command,
+                        environment: variables,
+                        outputs: outputs,
+                        hasOwnGroup: !isInOurGroup,
+                        endsWithUs: true
+                    )
+                }
             } else {
                 let errors = onErrorLine == nil ? nil : try ChildProcess.makePipe()
                 defer { errors.map { closeDescriptor($0.writer) } }
                 pipes = errors.map { [OutputPipe($0.reader, on: loop, onLine: onErrorLine)] } ?? []
 
                 let child = try tag.marking { () throws(IOError) in
-                    try ChildProcess(command, environment: environment + [variable], errors: errors?.writer)
+                    try ChildProcess(command, environment: variables, errors: errors?.writer)
                 }
                 self.child = child
                 pipes.insert(OutputPipe(child.output, on: loop, onLine: onLine), at: 0)
@@ -113,19 +117,13 @@ final class RunningProgram: ProgramHandle {
         guard killpg(group, 0) == 0 else { return [] }
 
         // A zombie has no environment.
-        return Self.allIDs.filter { id in
-            getpgid(id) == group && (isInOurGroup ? hasVariable(id) : !Self.environment(of: id).isEmpty)
+        return ProcessTag.allIDs.filter { id in
+            getpgid(id) == group && (isInOurGroup ? tag.isInEnvironment(of: id) : Self.hasEnvironment(id))
         }
     }
 
-    private static var allIDs: [pid_t] { ((try? Files.names(in: "/proc")) ?? []).compactMap { pid_t($0) } }
-
-    private static func environment(of id: pid_t) -> [UInt8] {
-        (try? Files.read("/proc/\(id)/environ")) ?? []
-    }
-
-    private func hasVariable(_ id: pid_t) -> Bool {
-        Self.environment(of: id).split(separator: 0).contains(ArraySlice(variable.utf8))
+    private static func hasEnvironment(_ id: pid_t) -> Bool {
+        (try? Files.read("/proc/\(id)/environ"))?.isEmpty == false
     }
 
     func send(_ signal: Int32) {
@@ -151,37 +149,11 @@ final class RunningProgram: ProgramHandle {
 
     func kill() {
         send(SIGKILL)
-        // A command in our terminal may leave a daemon behind on purpose, as Gradle does.
-        for id in isInOurGroup ? [] : Self.allIDs where hasVariable(id) || tag.marks(id) {
-            ChildProcess.send(SIGKILL, to: id)
+        // The user's own command may leave a daemon behind on purpose, as Gradle does.
+        if !inheritsStreams {
+            tag.killProcesses()
         }
         pipes.forEach { $0.close() }
-    }
-}
-
-/// Identifies the descendants of a process, even if they overwrite their environment, as nginx and PostgreSQL do.
-///
-/// They inherit a unique limit on their number of file locks, which Linux doesn't enforce.
-private struct ProcessTag {
-    private let number = UInt.random(in: (1 << 61)..<(1 << 62))
-
-    private static let lock = Locked(())
-
-    func marking(_ spawn: () throws(IOError) -> ChildProcess) throws(IOError) -> ChildProcess {
-        try Self.lock { _ in
-            // Other systems reject this number.
-            let fileLocks: Int32 = 10
-            var old = rlimit()
-            getrlimit(fileLocks, &old)
-            setrlimit(fileLocks, [rlimit(rlim_cur: rlim_t(number), rlim_max: old.rlim_max)])
-            defer { setrlimit(fileLocks, &old) }
-            return Result(catching: spawn)
-        }.get()
-    }
-
-    func marks(_ id: pid_t) -> Bool {
-        guard let limits = try? Files.read("/proc/\(id)/limits") else { return false }
-        return String(decoding: limits, as: UTF8.self).cut(at: " \(number) ") != nil
     }
 }
 

@@ -3,7 +3,7 @@
 import FakeConsul
 import FakeConsulLibC
 
-/// A new, empty folder in the system's folder for temporary files.
+/// A new, empty folder in the system's folder for temporary files. It never outlasts this process.
 package struct TemporaryFolder: Sendable {
     package let path: String
 
@@ -16,14 +16,23 @@ package struct TemporaryFolder: Sendable {
         path =
             (Files.realPath(of: parent) ?? parent)
             + "/fake-consul-\(String(UInt64.random(in: (1 << 63) ... .max), radix: 36))"
+        ExitCleanup.add(.path(path))
         guard mkdir(path, 0o700) == 0, geteuid() != 0 || chmod(path, modeForRoot) == 0 else {
+            defer { ExitCleanup.forget(.path(path)) }
             throw FakeConsulError("cannot create a folder in \(parent): \(SystemError.last.message)")
         }
+    }
+
+    /// Takes over a folder or a file that a program is about to create.
+    package init(adopting path: String) {
+        self.path = path
+        ExitCleanup.add(.path(path))
     }
 
     /// Removes the folder with its content, but never follows a link. Ignores errors.
     package func remove() {
         Self.remove(path, in: AT_FDCWD, path: path, depth: 0)
+        ExitCleanup.forget(.path(path))
     }
 
     private static func remove(_ name: String, in parent: Int32, path: String, depth: Int) {

@@ -32,6 +32,8 @@ package final class ExternalTasks {
     private let tls: ProbeTLSContexts
     /// Returns the value of an environment variable. Tests replace it.
     var environment: (String) -> String? = { Environment[$0] }
+    /// Returns the environment of a script, as `NAME=value`.
+    var scriptVariables: () -> [String] = { Environment.all }
     /// Called when a probe's time is up. Its closure takes true to end the probe, and false to restart the timeout.
     var confirmTimeout: (ProbeID, _ decide: @escaping (Bool) -> Void) -> Void = { $1(true) }
     private(set) var running: [ID: any ExternalTask] = [:]
@@ -88,15 +90,15 @@ package final class ExternalTasks {
     }
 
     package func start(_ request: ProbeRequest, as id: ProbeID, _ completion: @escaping (ProbeResult) -> Void) {
-        start(.probe(id), timeout: request.effectiveTimeout, { Self.probe(request, $0) }, completion)
+        start(.probe(id), timeout: request.effectiveTimeout, { probe(request, $0) }, completion)
     }
 
-    private static func probe(_ request: ProbeRequest, _ run: TaskRun<ProbeResult>) -> any ExternalTask {
+    private func probe(_ request: ProbeRequest, _ run: TaskRun<ProbeResult>) -> any ExternalTask {
         switch request.kind {
         case .http(let probe): HTTPProbeRun(probe, request.outputMaxSize, run)
         case .tcp(let address, let tls): TCPProbe(address, tls, run)
         case .udp(let address): UDPProbe(address, run)
-        case .script(let arguments): ScriptProbe(arguments, request.outputMaxSize, run)
+        case .script(let arguments): ScriptProbe(arguments, request.outputMaxSize, variables: scriptVariables(), run)
         case .h2Ping(let address, let tls): H2PingProbe(address, tls, run)
         case .grpc(let target, let tls): GRPCProbe(target, tls, run)
         }
@@ -133,7 +135,8 @@ package final class ExternalTasks {
     /// Starts, resumes or kills a command of `consul exec`.
     func perform(_ order: RemoteCommandAction, of id: CommandID, _ completion: @escaping (RemoteCommandEvent) -> Void) {
         switch order {
-        case .run(let command): start(.command(id), { CommandTask(command, $0) }, completion)
+        case .run(let command):
+            start(.command(id), { CommandTask(command, variables: scriptVariables(), $0) }, completion)
         case .readMore: (running[.command(id)] as? CommandTask)?.resume()
         case .kill: cancel(.command(id))
         }
@@ -164,7 +167,7 @@ extension ExternalTasks {
     ) {
         let command = RemoteCommand.program(["/usr/bin/env", "CONSUL_INDEX=\(call.index)"] + arguments)
         var output = OutputBuffer(capacity: ProbeRequest.defaultOutputSize)
-        start(id, { CommandTask(command, input: Array(call.input.utf8), $0) }) {
+        start(id, { CommandTask(command, input: Array(call.input.utf8), variables: scriptVariables(), $0) }) {
             [weak self] (event: RemoteCommandEvent) in
             switch event {
             case .output(let bytes):

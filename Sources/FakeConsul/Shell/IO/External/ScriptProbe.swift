@@ -9,6 +9,7 @@ final class CommandTask: ExternalTask, ReadinessHandler {
     private let command: RemoteCommand
     private var child: ChildProcess?
     private let input: [UInt8]?
+    private let variables: [String]
     /// The paths of the files with the script and the input, while they exist.
     private var temporaryFiles: [String] = []
     private var output: [UInt8] = []
@@ -20,7 +21,8 @@ final class CommandTask: ExternalTask, ReadinessHandler {
     /// The size of a chunk in bytes, as in Consul.
     static let chunkSize = 4 << 10
 
-    init(_ command: RemoteCommand, input: [UInt8]? = nil, _ run: TaskRun<RemoteCommandEvent>) {
+    init(_ command: RemoteCommand, input: [UInt8]? = nil, variables: [String], _ run: TaskRun<RemoteCommandEvent>) {
+        self.variables = variables
         self.input = input
         self.command = command
         self.run = run
@@ -28,7 +30,7 @@ final class CommandTask: ExternalTask, ReadinessHandler {
 
     func start() {
         do throws(IOError) {
-            child = try ChildProcess(try redirection() + arguments())
+            child = try ChildProcess(try redirection() + arguments(), environment: variables)
         } catch {
             return finish(.failed(error.message))
         }
@@ -77,6 +79,7 @@ final class CommandTask: ExternalTask, ReadinessHandler {
         let path = "\(Environment["TMPDIR"] ?? "/tmp")/\(prefix)\(UInt64.random(in: 0...UInt64.max))"
         let descriptor = try Files.open(path, O_WRONLY | O_CREAT | O_EXCL, mode: mode)
         temporaryFiles.append(path)
+        ExitCleanup.add(.path(path))
         defer { closeDescriptor(descriptor) }
         try Files.write(descriptor, content, path)
         return path
@@ -85,6 +88,7 @@ final class CommandTask: ExternalTask, ReadinessHandler {
     private func removeFiles() {
         for path in temporaryFiles.takeAll() {
             try? Files.remove(path)
+            ExitCleanup.forget(.path(path))
         }
     }
 
@@ -158,11 +162,13 @@ final class CommandTask: ExternalTask, ReadinessHandler {
 final class ScriptProbe: ExternalTask, ReadinessHandler {
     let run: TaskRun<ProbeResult>
     private let arguments: [String]
+    private let variables: [String]
     private(set) var captured: OutputBuffer
     private var child: ChildProcess?
     private var outputHasEnded = false
 
-    init(_ arguments: [String], _ outputMaxSize: Int, _ run: TaskRun<ProbeResult>) {
+    init(_ arguments: [String], _ outputMaxSize: Int, variables: [String], _ run: TaskRun<ProbeResult>) {
+        self.variables = variables
         self.arguments = arguments
         self.run = run
         captured = OutputBuffer(capacity: outputMaxSize)
@@ -170,7 +176,7 @@ final class ScriptProbe: ExternalTask, ReadinessHandler {
 
     func start() {
         do throws(IOError) {
-            let child = try ChildProcess(arguments)
+            let child = try ChildProcess(arguments, environment: variables)
             self.child = child
             run.startTimeout { [self] in timedOut() }
 
