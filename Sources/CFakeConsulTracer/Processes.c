@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <sys/personality.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -34,7 +35,7 @@ static sigset_t block_signals(void) {
 // MARK: Namespaces
 
 // Older headers lack these.
-enum { PIDFD_OPEN = 434, CLOSE_RANGE = 436 };
+enum { PIDFD_OPEN = 434, CLOSE_RANGE = 436, LANDLOCK_RESTRICT_SELF = 446 };
 
 struct tracer_namespace {
     /// The flags for setns, which include those of its parent.
@@ -162,7 +163,7 @@ struct launch {
     const char *path;
     char *const *arguments;
     char *const *environment;
-    int output, errors;
+    int output, errors, landlock;
     struct sock_fprog filter;
     /// A pipe on which the child waits until it is traced.
     int gate[2];
@@ -183,6 +184,12 @@ static int run_child(void *argument) {
         (void)!chdir(launch->folder);
         // Addresses end up in hash values, and in the seeds of random numbers.
         personality(ADDR_NO_RANDOMIZE);
+    } else {
+        // A core dump would be a file on the user's disk.
+        struct rlimit limit = {0};
+        getrlimit(RLIMIT_CORE, &limit);
+        limit.rlim_cur = 0;
+        setrlimit(RLIMIT_CORE, &limit);
     }
 
     dup2(launch->output, STDOUT_FILENO);
@@ -201,6 +208,7 @@ static int run_child(void *argument) {
     sigprocmask(SIG_SETMASK, &none, NULL);
 
     if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0
+        && (launch->landlock < 0 || syscall(LANDLOCK_RESTRICT_SELF, launch->landlock, 0) == 0)
         && syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, 0, &launch->filter) == 0) {
         execve(launch->path, launch->arguments, launch->environment);
     }
@@ -208,12 +216,12 @@ static int run_child(void *argument) {
     return 127;
 }
 
-int tracer_spawn(const tracer_namespace *space, const char *folder, const char *path, char *const *arguments,
-                 char *const *environment, int output, int errors, const struct sock_filter *filter,
-                 unsigned short filter_length, int *status) {
+int tracer_spawn(const tracer_namespace *space, int landlock, const char *folder, const char *path,
+                 char *const *arguments, char *const *environment, int output, int errors,
+                 const struct sock_filter *filter, unsigned short filter_length, int *status) {
     _Alignas(16) char stack[STACK_SIZE];
     struct launch launch = {
-        space ? folder : NULL, path, arguments, environment, output, errors,
+        space ? folder : NULL, path, arguments, environment, output, errors, landlock,
         {filter_length, (struct sock_filter *)filter},
     };
     if (pipe2(launch.gate, O_CLOEXEC) != 0) {

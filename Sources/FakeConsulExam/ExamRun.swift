@@ -677,7 +677,9 @@ final class ExamRun: ReplicaObserver {
             if rules.findings().contains(where: { $0.severity == .violation && !known.contains($0.rule) }) {
                 self.result = nil
             }
-            guard self.result != nil, isRestored(), !replicas.host.hasGaps,
+            // The driver only withdraws such violations when the run ends.
+            let isDoubtful = !known.isEmpty && replicas.host.encounters.contains(where: \.limitation.isRefusedChange)
+            guard self.result != nil, isRestored(), !replicas.host.hasGaps, !isDoubtful,
                 rules.endSchedule(longestPause: usage.round + usage.longestWait), let request = handover(result)
             else { return replicas.stop() }
 

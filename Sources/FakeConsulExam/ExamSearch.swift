@@ -140,8 +140,9 @@ package final class ExamSearch: Sendable {
         settings.knownRules = Set(ClientRule.floods)
         var (result, remarks) = try start(.init(name: "calibration", settings: settings), as: 0, Calibration.init)
         // The runs report a gap themselves, unless it keeps the program from working.
-        if result.usage == nil, !remarks.gaps.isEmpty {
-            result.problem = (remarks.gaps + [result.problem]).unique.joined(separator: "; ")
+        let gaps = remarks.gaps + (remarks.refusedChange.map { [$0] } ?? [])
+        if result.usage == nil, !gaps.isEmpty {
+            result.problem = (gaps + [result.problem]).unique.joined(separator: "; ")
             result.isError = false
         }
         return result
@@ -250,6 +251,7 @@ package final class ExamSearch: Sendable {
                 throw FakeConsulError(remarks.gaps[0])
             }
 
+            remarks.notes += remarks.refusedChange.map { [$0] } ?? []
             state { $0.report.notes = Array(($0.report.notes + remarks.notes).unique.sorted().prefix(Self.maxNotes)) }
             return (result, remarks)
         }
@@ -272,6 +274,9 @@ package final class ExamSearch: Sendable {
         ExamJob { [self] request, handover in
             var (result, remarks) = try start(request, as: number) { ExamRun($0, plan, handover: handover, finish: $1) }
             result.outcome.add(gaps: remarks.gaps, voiding: remarks.voidedRules)
+            if let refusal = remarks.refusedChange, !result.violatedRules.isEmpty {
+                result.outcome.add(gaps: [refusal])
+            }
             if result.violatedRules.contains(.neverBecomesHealthy) {
                 result.outcome.add(gaps: remarks.closedPorts, voiding: [.neverBecomesHealthy])
             }

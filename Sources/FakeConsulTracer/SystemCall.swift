@@ -33,8 +33,7 @@ struct SystemCall: Sendable {
         case handler(@Sendable (Tracee) throws -> Action)
         /// The call stops its thread only if it has a timeout.
         case wait(TimedWait)
-        /// The call may set the modification time of a file, and of its folder.
-        case changesFile(FileArgument, Tracee.SpaceNeed)
+        case changesFile(FileArgument, FileChange)
         /// The call fails with ENOSYS, and the run notices that.
         case unsupported
         /// The call would change the real machine. It fails with EPERM, and the run notices that.
@@ -45,6 +44,10 @@ struct SystemCall: Sendable {
     struct FileArgument {
         var descriptor: Int?
         var path: Int?
+        /// The argument that can have `AT_SYMLINK_NOFOLLOW` and `AT_EMPTY_PATH`.
+        var flags: Int?
+        /// False if the call changes a link itself, and not the link's target.
+        var followsLink = true
     }
 
     let name: String
@@ -62,15 +65,23 @@ struct SystemCall: Sendable {
     }
 
     private init(_ name: String, _ number: Int32, changing file: FileArgument) {
-        self.init(name, number, .changesFile(file, .never))
+        self.init(name, number, .changesFile(file, .modify))
+    }
+
+    private init(_ name: String, _ number: Int32, attributesOf file: FileArgument) {
+        self.init(name, number, .changesFile(file, .attributes))
+    }
+
+    private init(_ name: String, _ number: Int32, removing file: FileArgument) {
+        self.init(name, number, .changesFile(file, .remove))
     }
 
     private init(_ name: String, _ number: Int32, creating file: FileArgument) {
-        self.init(name, number, .changesFile(file, .ifNew))
+        self.init(name, number, .changesFile(file, .create))
     }
 
     private init(_ name: String, _ number: Int32, writing file: FileArgument) {
-        self.init(name, number, .changesFile(file, .always))
+        self.init(name, number, .changesFile(file, .write))
     }
 
     /// Each entry has a test of the same name in `Tests/TracerProbe`. Older headers lack the numbers above 423, which
@@ -95,13 +106,13 @@ struct SystemCall: Sendable {
         Self("sched_yield", SYS_sched_yield) { $0.yield() },
 
         // Signals
-        Self("kill", SYS_kill) { $0.sendSignal() },
-        Self("tkill", SYS_tkill) { $0.sendSignal() },
-        Self("tgkill", SYS_tgkill) { $0.sendSignal() },
-        Self("rt_sigqueueinfo", SYS_rt_sigqueueinfo) { $0.sendSignal() },
-        Self("rt_tgsigqueueinfo", SYS_rt_tgsigqueueinfo) { $0.sendSignal() },
+        Self("kill", SYS_kill) { try $0.sendSignal(to: $0.int(0)) },
+        Self("tkill", SYS_tkill) { try $0.sendSignal(to: $0.int(0)) },
+        Self("tgkill", SYS_tgkill) { try $0.sendSignal(to: $0.int(0)) },
+        Self("rt_sigqueueinfo", SYS_rt_sigqueueinfo) { try $0.sendSignal(to: $0.int(0)) },
+        Self("rt_tgsigqueueinfo", SYS_rt_tgsigqueueinfo) { try $0.sendSignal(to: $0.int(0)) },
         Self("exit_group", SYS_exit_group) { $0.sendSignal() },
-        Self("pidfd_send_signal", 424) { $0.sendSignal() },
+        Self("pidfd_send_signal", 424) { try $0.sendSignalThroughDescriptor() },
 
         // Clocks
         Self("clock_gettime", SYS_clock_gettime) { try $0.getClockTime() },
@@ -160,30 +171,52 @@ struct SystemCall: Sendable {
         Self("ftruncate", SYS_ftruncate, changing: .init(descriptor: 0)),
         Self("fallocate", SYS_fallocate, writing: .init(descriptor: 0)),
         Self("copy_file_range", SYS_copy_file_range, writing: .init(descriptor: 2)),
-        Self("creat", SYS_creat, creating: .init(path: 0)),
+        Self("creat", SYS_creat) { try $0.openFile(.init(path: 0), flags: O_WRONLY | O_CREAT | O_TRUNC) },
         Self("truncate", SYS_truncate, changing: .init(path: 0)),
         Self("mkdir", SYS_mkdir, creating: .init(path: 0)),
         Self("mknod", SYS_mknod, creating: .init(path: 0)),
-        Self("rmdir", SYS_rmdir, changing: .init(path: 0)),
-        Self("unlink", SYS_unlink, changing: .init(path: 0)),
+        Self("rmdir", SYS_rmdir, removing: .init(path: 0)),
+        Self("unlink", SYS_unlink, removing: .init(path: 0)),
         Self("utime", SYS_utime, changing: .init(path: 0)),
         Self("utimes", SYS_utimes, changing: .init(path: 0)),
-        Self("link", SYS_link, creating: .init(path: 1)),
+        Self("link", SYS_link) { try $0.link(.init(path: 0, followsLink: false), as: .init(path: 1)) },
         Self("symlink", SYS_symlink, creating: .init(path: 1)),
         Self("rename", SYS_rename) { try $0.rename(.init(path: 0), to: .init(path: 1)) },
         Self("mkdirat", SYS_mkdirat, creating: .init(descriptor: 0, path: 1)),
         Self("mknodat", SYS_mknodat, creating: .init(descriptor: 0, path: 1)),
-        Self("unlinkat", SYS_unlinkat, changing: .init(descriptor: 0, path: 1)),
+        Self("unlinkat", SYS_unlinkat, removing: .init(descriptor: 0, path: 1)),
         Self("futimesat", SYS_futimesat, changing: .init(descriptor: 0, path: 1)),
-        Self("utimensat", SYS_utimensat, changing: .init(descriptor: 0, path: 1)),
+        Self("utimensat", SYS_utimensat, changing: .init(descriptor: 0, path: 1, flags: 3)),
         Self("symlinkat", SYS_symlinkat, creating: .init(descriptor: 1, path: 2)),
-        Self("linkat", SYS_linkat, creating: .init(descriptor: 2, path: 3)),
+        Self("linkat", SYS_linkat) {
+            let old = FileArgument(descriptor: 0, path: 1, flags: 4, followsLink: $0.int(4) & AT_SYMLINK_FOLLOW != 0)
+            return try $0.link(old, as: .init(descriptor: 2, path: 3))
+        },
         Self("renameat", SYS_renameat) {
             try $0.rename(.init(descriptor: 0, path: 1), to: .init(descriptor: 2, path: 3))
         },
         Self("renameat2", SYS_renameat2) {
             try $0.rename(.init(descriptor: 0, path: 1), to: .init(descriptor: 2, path: 3))
         },
+
+        // The attributes of files
+        Self("chmod", SYS_chmod, attributesOf: .init(path: 0)),
+        Self("fchmod", SYS_fchmod, attributesOf: .init(descriptor: 0)),
+        Self("fchmodat", SYS_fchmodat, attributesOf: .init(descriptor: 0, path: 1)),
+        Self("fchmodat2", 452, attributesOf: .init(descriptor: 0, path: 1, flags: 3)),
+        Self("chown", SYS_chown, attributesOf: .init(path: 0)),
+        Self("lchown", SYS_lchown, attributesOf: .init(path: 0, followsLink: false)),
+        Self("fchown", SYS_fchown, attributesOf: .init(descriptor: 0)),
+        Self("fchownat", SYS_fchownat, attributesOf: .init(descriptor: 0, path: 1, flags: 4)),
+        Self("setxattr", SYS_setxattr, attributesOf: .init(path: 0)),
+        Self("lsetxattr", SYS_lsetxattr, attributesOf: .init(path: 0, followsLink: false)),
+        Self("fsetxattr", SYS_fsetxattr, attributesOf: .init(descriptor: 0)),
+        Self("setxattrat", 463, attributesOf: .init(descriptor: 0, path: 1, flags: 2)),
+        Self("removexattr", SYS_removexattr, attributesOf: .init(path: 0)),
+        Self("lremovexattr", SYS_lremovexattr, attributesOf: .init(path: 0, followsLink: false)),
+        Self("fremovexattr", SYS_fremovexattr, attributesOf: .init(descriptor: 0)),
+        Self("removexattrat", 466, attributesOf: .init(descriptor: 0, path: 1, flags: 2)),
+        Self("file_setattr", 469, attributesOf: .init(descriptor: 0, path: 1, flags: 4)),
 
         // The machine
         Self("uname", SYS_uname) { $0.getHostName() },
@@ -232,7 +265,7 @@ struct SystemCall: Sendable {
         switch call.handling {
         case .handler(let handler): return try handler(tracee)
         case .wait(let wait): return try wait.begin(in: tracee)
-        case .changesFile(let file, let need): return try tracee.change(file, needsSpace: need)
+        case .changesFile(let file, let change): return try tracee.change(file, change)
         case .unsupported: throw tracee.unsupported("the system call \(call.name)")
         case .privileged: throw tracee.deny("the system call \(call.name)", with: EPERM)
         }

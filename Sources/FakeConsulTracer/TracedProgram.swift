@@ -14,10 +14,9 @@ final class TracedProgram: ProgramHandle {
     /// The boot of its machine in which it has started; nil until then.
     private(set) var kernel: Kernel?
     /// Its `TMPDIR`.
-    let folder: String?
+    private let folder: String?
     var random: SeededRandom
-    /// The end of its start, until which it can't listen.
-    let listensAt: Instant
+    let launchedAt: Instant
 
     private(set) var hasStarted = false
     private(set) var isFrozen = false
@@ -46,12 +45,14 @@ final class TracedProgram: ProgramHandle {
         self.tracer = tracer
         machine = tracer.machines.machine(for: launch)
         folder = launch["TMPDIR"]
-        listensAt = tracer.testbed.now + launch.startsIn
+        launchedAt = tracer.testbed.now
         output = ProgramOutput(onLine: launch.onLine)
         errors = ProgramOutput(onLine: launch.onErrorLine)
     }
 
     var owner: VirtualSocket.Owner { .init(agent: launch.agent, sender: launch.sender, isOwn: launch.role != .program) }
+    /// The end of its start, until which it can't listen.
+    var listensAt: Instant { launchedAt + launch.startsIn }
     var isFinished: Bool { hasReportedExit && processIDs.isEmpty }
 
     /// Returns the first process and its wait status; nil if it can't start.
@@ -79,9 +80,11 @@ final class TracedProgram: ProgramHandle {
 
             var status: Int32 = 0
             let filter = launch.isMonitor ? SeccompFilter.codeForMonitors : SeccompFilter.code
+            let landlock = tracer.machines.readOnlyDisk?.landlock
             let id = ChildProcess.spawnLock { _ in
                 tracer_spawn(
                     kernel.namespace?.handle,
+                    landlock?.descriptor ?? -1,
                     Tracer.workingFolder,
                     path,
                     arguments + [nil],
@@ -155,11 +158,6 @@ final class TracedProgram: ProgramHandle {
             mainID = nil
             self.status = status
         }
-    }
-
-    /// Returns true for a path in its `TMPDIR`.
-    func owns(_ path: String) -> Bool {
-        folder.map(path.isInside) ?? false
     }
 
     var hasProcesses: Bool { !processIDs.isEmpty }

@@ -8,6 +8,8 @@ import Scenarios
 package struct TracedRun: Sendable {
     /// False to let the machines share the user's disk, as they do where the system forbids namespaces.
     var usesNamespaces = true
+    /// False to protect that disk as on a kernel without Landlock.
+    var usesLandlock = true
     /// The folder in which the programs run, unless it is our own working folder.
     package var directory = "."
     /// Writes the files that all programs need, and returns the variables that name them, as `NAME=value`.
@@ -107,13 +109,20 @@ extension TracedRun {
         run.usesNamespaces = false
         run.onSystemError = { error in isDenied { $0 = denials.contains(error.code) } }
 
-        let output = runScript(selfTestScript, with: run)
+        let output = runScript(selfTestScript, hasFolder: false, with: run)
         guard output != "0 60" else { return }
         throw isDenied({ $0 }) ? .unsupportedPlatform(reason: output) : .failedSelfTest(output: output)
     }
 
     /// Returns the output of a script beside a single agent, followed by the gaps and notes.
-    static func runScript(_ script: String, variables: [String] = [], with run: TracedRun = TracedRun()) -> String {
+    ///
+    /// - Parameter hasFolder: true to give the script a `TMPDIR`.
+    static func runScript(
+        _ script: String,
+        variables: [String] = [],
+        hasFolder: Bool = true,
+        with run: TracedRun = TracedRun()
+    ) -> String {
         Threads.map([script]) { script in
             guard let configuration = try? EmbeddedTestbed.configuration("", simulation: .null) else { return "" }
 
@@ -123,11 +132,14 @@ extension TracedRun {
                     lines = output.split(separator: "\n").map(String.init)
                     done()
                 }
-                launch.variables = variables
+                let folder = hasFolder ? try? host.disks.makeFolder() : nil
+                launch.variables = ProgramLaunch.merge(variables, over: folder.map { ["TMPDIR=" + $0.path] } ?? [])
                 launch.limit = .seconds(3_600)
                 host.start(launch)
             }
-            return (lines + result.gaps + result.notes).joined(separator: "\n")
+            lines += result.gaps + result.notes
+            lines += result.refusedChange.map { [$0] } ?? []
+            return lines.joined(separator: "\n")
         }[0]
     }
 }

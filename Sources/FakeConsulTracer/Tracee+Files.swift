@@ -10,11 +10,6 @@ import Scenarios
 ///
 /// The kernel keeps the files. The tracer gives them virtual times, and makes a full disk reject the changes.
 extension Tracee {
-    /// The condition under which a call fails on a full disk.
-    enum SpaceNeed {
-        case always, ifNew, never
-    }
-
     /// The result of a call, with the index of the argument that points to it.
     enum FileStatus {
         case stat(in: Int)
@@ -23,13 +18,18 @@ extension Tracee {
 
     private static let maxBirthTimes = 100_000
 
+    /// Returns the name of a descriptor in a thread's folder in `/proc`.
+    private static func link(to descriptor: Int32) -> String {
+        descriptor == AT_FDCWD ? "cwd" : "fd/\(descriptor)"
+    }
+
     /// Returns the absolute path of a file, without links in its folder; nil if there is no such folder.
     private func location(of file: SystemCall.FileArgument) throws -> String? {
         let address = file.path.map { self[$0] } ?? 0
         var path = address == 0 ? "" : try path(at: address)
         if !path.hasPrefix("/") {
             let descriptor = file.descriptor.map(int) ?? AT_FDCWD
-            let start = Files.target(ofLink: "/proc/\(id)/" + (descriptor == AT_FDCWD ? "cwd" : "fd/\(descriptor)"))
+            let start = Files.target(ofLink: "/proc/\(id)/" + Self.link(to: descriptor))
             guard let start, !path.isEmpty else { return start }
             path = start.appending(name: path)
         }
@@ -40,16 +40,21 @@ extension Tracee {
         return kernel.realPath(of: Files.directory(of: path))?.appending(name: name)
     }
 
-    func change(_ file: SystemCall.FileArgument, needsSpace: SpaceNeed) throws -> SystemCall.Action {
+    func change(_ file: SystemCall.FileArgument, _ change: FileChange) throws -> SystemCall.Action {
+        try requirePermission(to: change, file)
         guard let path = try location(of: file), case let place = tracer.machines.place(of: path), place != .other
         else { return .proceed }
 
-        let mayCreate = needsSpace == .ifNew && (program.machine.isDiskFull || program.launch.isMonitor)
+        // Renaming needs no space.
+        let mayCreate =
+            change.mayCreate && change != .replace && (program.machine.isDiskFull || program.launch.isMonitor)
         let isNew = mayCreate && stat(link: kernel.ourPath(of: path)) == nil
-        if program.machine.isDiskFull, place == .disk, needsSpace == .always || isNew {
+        if program.machine.isDiskFull, place == .disk, change == .write || isNew {
             throw SystemError(ENOSPC)
         }
-        guard tracer.machines.storage != nil || program.owns(path) else { return changeOfUserDisk(at: path) }
+        guard tracer.machines.isOwn(path) else { return .proceed }
+
+        program.machine.hasChangedFiles = true
 
         // The clock for files lags a little.
         let start = time(nil) - 1
@@ -58,6 +63,7 @@ extension Tracee {
                 recordLimitation(causing: Int32(-result), at: path)
                 return result
             }
+            guard change != .attributes else { return result }
 
             let now = timespec(clock.read() - clock.epoch)
             if let inode = setTime(of: path, to: now, ifChangedSince: start), isNew,
@@ -65,7 +71,7 @@ extension Tracee {
             {
                 program.machine.birthTimes[inode] = now
             }
-            if file.path != nil, tracer.machines.storage != nil || path != program.folder {
+            if file.path != nil, tracer.machines.isOwn(Files.directory(of: path)) {
                 setTime(of: Files.directory(of: path), to: now, ifChangedSince: start)
             }
             return result
@@ -85,7 +91,8 @@ extension Tracee {
 
     /// Notices that an overlay has refused to rename a folder. See `Limitation.renamedFolders`.
     func rename(_ old: SystemCall.FileArgument, to new: SystemCall.FileArgument) throws -> SystemCall.Action {
-        let action = try change(new, needsSpace: .never)
+        try requirePermission(to: .remove, old)
+        let action = try change(new, .replace)
         guard case .observe(let call) = action, tracer.machines.storage != nil, !MountPlan.isPrivileged else {
             return action
         }
@@ -99,32 +106,79 @@ extension Tracee {
         }
     }
 
-    /// Warns about the first change outside `TMPDIR`, where all machines share the user's disk.
-    private func changeOfUserDisk(at path: String) -> SystemCall.Action {
-        // A link such as /var/log/nginx/error.log can lead to a device.
-        guard !tracer.hasChangedUserDisk, tracer.machines.place(of: Files.realPath(of: path) ?? path) != .other else {
-            return .proceed
+    /// Another name for one of the user's files would let the program change it.
+    func link(_ old: SystemCall.FileArgument, as new: SystemCall.FileArgument) throws -> SystemCall.Action {
+        do {
+            try requirePermission(to: .attributes, old)
+        } catch let error as SystemError where error.code == EROFS {
+            // Many programs then copy the file.
+            throw SystemError(EXDEV)
+        }
+        return try change(new, .create)
+    }
+
+    // MARK: Files without an overlay
+
+    /// Throws the error of the call if it would change one of the user's own files.
+    func requirePermission(to change: FileChange, _ file: SystemCall.FileArgument) throws {
+        // Opening the descriptor has needed the permission.
+        guard tracer.machines.readOnlyDisk != nil, change != .write else { return }
+
+        let (address, flags) = (file.path.map { self[$0] } ?? 0, file.flags.map(int) ?? 0)
+        let path = address == 0 ? [] : try bytes(ofPathAt: address)
+        let descriptor = file.descriptor.map(int) ?? AT_FDCWD
+        let allowsEmptyPath: Int32 = 0x1000
+        guard !path.isEmpty || address == 0 || flags & allowsEmptyPath != 0 else { throw SystemError(ENOENT) }
+        guard descriptor == AT_FDCWD || path.first == UInt8(ascii: "/") || self.file(descriptor) != nil else {
+            throw SystemError(EBADF)
         }
 
-        return .then { [self] result in
-            if result >= 0 {
-                tracer.recordChangeOfUserDisk(at: path)
-            }
-            return result
+        let followsLink = file.followsLink && !change.isOfName && flags & AT_SYMLINK_NOFOLLOW == 0
+        try requirePermission(to: change, path, from: descriptor, followsLink: followsLink)
+    }
+
+    /// - Parameter descriptor: the folder at which a relative path starts.
+    func requirePermission(
+        to change: FileChange,
+        _ path: [UInt8],
+        from descriptor: Int32,
+        followsLink: Bool
+    ) throws(SystemError) {
+        guard let disk = tracer.machines.readOnlyDisk,
+            let file = try RealPath(path, from: Self.link(to: descriptor), of: id, followsLink: followsLink)
+        else { return }
+
+        switch disk.decide(change, of: file) {
+        case .permit:
+            break
+        case .fail(let error):
+            throw SystemError(error)
+        case .refuse:
+            recordRefusal(at: file.text)
+            throw SystemError(EROFS)
         }
+    }
+
+    private func recordRefusal(at path: String) {
+        // The result of a probe or a step can have the time at which its command has started.
+        tracer.refusedChanges.record(
+            path,
+            at: program.launch.role == .program ? tracer.testbed.now : program.launchedAt
+        )
     }
 
     /// Notices an error that the real computer would not have returned.
     private func recordLimitation(causing error: Int32, at path: String) {
         guard tracer.machines.storage != nil, [ENOSPC, EROFS, EOVERFLOW].contains(error) else { return }
 
-        let (folder, cure) = (Files.directory(of: path), "name that folder in shared_folders")
         if error == ENOSPC {
             tracer.record(.diskSize, "a machine has used up its disk of \(Storage.diskSizeInGiB) GiB: write less")
-        } else if access(access(path, F_OK) == 0 ? path : folder, W_OK) == 0 {
-            tracer.record(.readOnlyFiles, "\(name) can't write in \(folder), which has no overlay: \(cure)")
+        } else if access(access(path, F_OK) == 0 ? path : Files.directory(of: path), W_OK) == 0 {
+            recordRefusal(at: path)
         }
     }
+
+    // MARK: Describing files
 
     /// Handles `statfs` and `fstatfs`, so that `df` shows a full disk.
     func describeFileSystem(of file: SystemCall.FileArgument) throws -> SystemCall.Action {

@@ -33,12 +33,41 @@ extension Tracee {
         return option == setDumpable && value == 0 ? .result(0) : .proceed
     }
 
+    /// Without namespaces, a command such as `pkill` also finds the user's processes, and those of other machines.
+    ///
+    /// - Parameter target: a process, a thread, or a process group as a negative number. 0 is its own group.
+    func sendSignal(to target: pid_t) throws -> SystemCall.Action {
+        guard kernel.namespace != nil || target == 0 || tracer.hasTarget(target, on: kernel) else {
+            throw SystemError(ESRCH)
+        }
+        return sendSignal()
+    }
+
+    func sendSignalThroughDescriptor() throws -> SystemCall.Action {
+        guard kernel.namespace == nil else { return sendSignal() }
+
+        // It is either a pidfd, or the process's folder in `/proc`.
+        let info = String(decoding: (try? Files.read("/proc/\(id)/fdinfo/\(descriptor)")) ?? [], as: UTF8.self)
+        let folder = Files.target(ofLink: "/proc/\(id)/fd/\(descriptor)")
+        let text: String? = info.cut(at: "\nPid:\t")?.1 ?? folder?.cut(at: "/proc/")?.1
+        guard let target = text.flatMap({ pid_t($0.prefix { !$0.isNewline }) }) else { return sendSignal() }
+        return try sendSignal(to: target)
+    }
+
     func openFile(_ file: SystemCall.FileArgument, flags: Int32) throws -> SystemCall.Action {
-        guard flags & O_DIRECTORY == 0 else { return .proceed }
+        guard flags & O_DIRECTORY == 0 else {
+            // With `O_TMPFILE`, the call creates a file without a name in that folder.
+            if flags & O_ACCMODE != O_RDONLY, flags & 0o20_000_000 != 0 {
+                try requirePermission(to: .modify, file)
+            }
+            return .proceed
+        }
 
         let path = try path(at: self[file.path ?? 0])
         guard flags & (O_ACCMODE | O_CREAT | O_TRUNC) == O_RDONLY else {
-            return try change(file, needsSpace: flags & O_CREAT == 0 ? .never : .ifNew)
+            var file = file
+            file.followsLink = flags & O_NOFOLLOW == 0
+            return try change(file, flags & (O_CREAT | O_EXCL) == O_CREAT | O_EXCL ? .create : .open(flags: flags))
         }
         guard let content = simulatedContent(of: path) else { return .proceed }
 

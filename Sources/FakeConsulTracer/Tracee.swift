@@ -432,13 +432,17 @@ final class Tracee {
     }
 
     func path(at address: Int) throws -> String {
+        String(decoding: try bytes(ofPathAt: address), as: UTF8.self)
+    }
+
+    func bytes(ofPathAt address: Int) throws -> [UInt8] {
         var text: [UInt8] = []
         while !text.contains(0), text.count < PATH_MAX {
             // No part crosses the end of a page.
             let start = address &+ text.count
             text += try bytes(256 - (start & 255), at: start)
         }
-        return String(decoding: text.prefix { $0 != 0 }, as: UTF8.self)
+        return Array(text.prefix { $0 != 0 })
     }
 
     private func copy(_ call: Int32, _ buffer: UnsafeMutableRawBufferPointer, _ address: Int) throws {

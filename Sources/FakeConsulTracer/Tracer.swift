@@ -35,8 +35,7 @@ final class Tracer: ProgramHost {
     var mayBeBusy = false
     private(set) lazy var network = ProgramNetwork(self)
     private(set) lazy var machines = MachineSet(for: self)
-    /// True once a program has written outside its `TMPDIR`, on a machine without a disk of its own.
-    private(set) var hasChangedUserDisk = false
+    var refusedChanges = RefusedChanges()
 
     private var idleDetector: IdleDetector
     private var programs: [TracedProgram] = []
@@ -100,7 +99,12 @@ final class Tracer: ProgramHost {
                 "\($0) never listened, so starts_in had no effect: let its command sleep first"
             )
         }
-        return ownEncounters + network.encounters + withoutPort
+        let refusals = refusedChange.map { [$0] } ?? []
+        return refusals + ownEncounters + network.encounters + withoutPort
+    }
+
+    private var refusedChange: LimitationEncounter? {
+        refusedChanges.encounter(hasNamespaces: machines.lackOfNamespaces == nil)
     }
 
     func log(_ event: @autoclosure () -> String) {
@@ -195,13 +199,6 @@ final class Tracer: ProgramHost {
         ownEncounters.record(encounter)
     }
 
-    func recordChangeOfUserDisk(at path: String) {
-        guard !exchange(&hasChangedUserDisk, with: true) else { return }
-
-        let text = "a program has changed \(path) on your disk, which all machines and runs share here: use $TMPDIR"
-        result.notes.insert(LimitationEncounter(.sharedDisk, text).text, at: 0)
-    }
-
     func recordListening(of program: TracedProgram) {
         if program.launch.role == .program, let replica = program.launch["REPLICA"] {
             slowStarts[replica] = .latest
@@ -267,6 +264,12 @@ final class Tracer: ProgramHost {
         threads.first { $0.process === process && $0.visibleID == visibleID }?.id
     }
 
+    /// Returns true if a real ID is that of a machine's thread or zombie, or as a negative number, that of its group.
+    func hasTarget(_ id: pid_t, on kernel: Kernel) -> Bool {
+        guard id < 0 else { return threadsByID[id]?.kernel === kernel || zombies.contains(id) }
+        return id != -1 && threads.contains { $0.kernel === kernel && getpgid($0.id) == 0 &- id }
+    }
+
     func hasProcesses(on machine: Machine) -> Bool {
         programs.contains { $0.machine === machine && $0.hasProcesses }
     }
@@ -316,6 +319,7 @@ final class Tracer: ProgramHost {
         for gap in testbed.healthCheckGaps + testbed.watchGaps {
             recordGap(gap, voiding: ClientRule.needingHealthChecks)
         }
+        result.refusedChange = refusedChange?.text
         result.closedPorts = network.notes
         result.closedPorts.forEach(recordNote)
         killAll()

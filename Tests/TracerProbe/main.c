@@ -2,13 +2,16 @@
 
 // The program that TracerTests runs in virtual time. It performs the probe in its argument, and prints "ok" or the
 // check that has failed. A probe with the name of a system call makes that call directly.
+// With the arguments `deny NUMBER COMMAND...`, it runs a command without that system call.
 
 #if defined(__linux__) && defined(__x86_64__)
 #define _GNU_SOURCE
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/filter.h>
 #include <linux/futex.h>
+#include <linux/seccomp.h>
 #include <mqueue.h>
 #include <net/if.h>
 #include <netdb.h>
@@ -767,6 +770,47 @@ TOUCHES(folder, rename, "heartbeat", "new")
 TOUCHES(folder, renameat, folder, "heartbeat", folder, "new")
 TOUCHES(folder, renameat2, folder, "heartbeat", folder, "new", 0)
 
+/// Checks that a call reaches the kernel, which may lack it. For the file in the parameter, it must be refused.
+#define SETS_ATTRIBUTE(name, number, ...) \
+    PROBE(name) { \
+        const char *path = parameter ? parameter : "new"; \
+        __attribute__((unused)) int file = open(path, O_RDONLY | O_CREAT, 0600); \
+        int error = syscall(number, __VA_ARGS__) == 0 ? 0 : errno; \
+        CHECK(parameter ? error == EROFS : !error || error == ENOSYS || error == ENOTSUP || error == ENODATA); \
+    }
+
+SETS_ATTRIBUTE(chmod, SYS_chmod, path, 0700)
+SETS_ATTRIBUTE(fchmod, SYS_fchmod, file, 0700)
+SETS_ATTRIBUTE(fchmodat, SYS_fchmodat, AT_FDCWD, path, 0700)
+SETS_ATTRIBUTE(fchmodat2, 452, file, "", 0700, AT_EMPTY_PATH)
+SETS_ATTRIBUTE(chown, SYS_chown, path, getuid(), -1)
+SETS_ATTRIBUTE(lchown, SYS_lchown, path, getuid(), -1)
+SETS_ATTRIBUTE(fchown, SYS_fchown, file, getuid(), -1)
+SETS_ATTRIBUTE(fchownat, SYS_fchownat, AT_FDCWD, path, getuid(), -1, 0)
+SETS_ATTRIBUTE(setxattr, SYS_setxattr, path, "user.a", "b", 1L, 0)
+SETS_ATTRIBUTE(lsetxattr, SYS_lsetxattr, path, "user.a", "b", 1L, 0)
+SETS_ATTRIBUTE(fsetxattr, SYS_fsetxattr, file, "user.a", "b", 1L, 0)
+SETS_ATTRIBUTE(setxattrat, 463, AT_FDCWD, path, 0, "user.a", (long[2]){(long)"b", 1}, 16L)
+SETS_ATTRIBUTE(removexattr, SYS_removexattr, path, "user.a")
+SETS_ATTRIBUTE(lremovexattr, SYS_lremovexattr, path, "user.a")
+SETS_ATTRIBUTE(fremovexattr, SYS_fremovexattr, file, "user.a")
+SETS_ATTRIBUTE(removexattrat, 466, AT_FDCWD, path, 0, "user.a")
+SETS_ATTRIBUTE(file_setattr, 469, AT_FDCWD, path, (long[3]){0}, 24L, 0)
+
+/// Makes the calls that no common command makes, in a read-only folder that has `file`.
+PROBE(refused_changes) {
+    int file = open("file", O_RDONLY), set_flags = 0x40086602;
+    struct sockaddr_un address = {AF_UNIX, "socket"};
+    CHECK(FAILS(truncate("file", 0), EROFS));
+    CHECK(FAILS(open("file", O_RDONLY | O_TRUNC), EROFS));
+    CHECK(FAILS(CALL(creat, "file", 0600), EROFS));
+    CHECK(FAILS(CALL(utimes, "file", NULL), EROFS));
+    CHECK(FAILS(futimens(file, NULL), EROFS));
+    CHECK(FAILS(ioctl(file, set_flags, &(long){0}), EROFS));
+    CHECK(FAILS(open(".", O_TMPFILE | O_RDWR, 0600), EROFS));
+    CHECK(FAILS(bind(socket(AF_UNIX, SOCK_STREAM, 0), ADDRESS(address)), EROFS));
+}
+
 PROBE(copy_file_range) {
     int source = open("source", O_RDWR | O_CREAT, 0600), file = old_file();
     CHECK(pwrite(source, "x", 1, 0) == 1 && copy_file_range(source, NULL, file, NULL, 1, 0) == 1 && age(file) == 0);
@@ -960,8 +1004,26 @@ PROBE(signals_during_injection) {
     CHECK(signal_count == 50);
 }
 
+/// Runs a command for which a system call fails, as in a container.
+static int run_denying(int number, char **command) {
+    struct sock_filter code[] = {
+        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, 0),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, number, 0, 1),
+        BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | EPERM),
+        BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
+    };
+    CHECK(prctl(PR_SET_NO_NEW_PRIVS, 1L, 0L, 0L, 0L) == 0);
+    CHECK(CALL(seccomp, SECCOMP_SET_MODE_FILTER, 0, &(struct sock_fprog){4, code}) == 0);
+    execv(command[0], command);
+    return 127;
+}
+
 int main(int count, char **arguments) {
     const char *wanted = count > 1 ? arguments[1] : "";
+    if (count > 3 && strcmp(wanted, "deny") == 0) {
+        return run_denying(atoi(arguments[2]), arguments + 3);
+    }
+
     parameter = count > 2 ? arguments[2] : NULL;
     for (int index = 0; index < probe_count; index++) {
         if (strcmp(probes[index].name, wanted) == 0) {

@@ -26,7 +26,7 @@ struct TracerTests {
             expected +=
                 "\nTracerProbe was denied the system call \(name), which virtual time doesn't permit: if it needs that, pass -real-time"
         }
-        expectEqual(TracedRun.runScript("cd $TMPDIR; \(probe) \(name)", variables: ["TMPDIR=" + folder.path]), expected)
+        expectEqual(TracedRun.runScript("cd $TMPDIR; \(probe) \(name)"), expected)
     }
 
     @Test func everySystemCall_isClassifiedOnce() {
@@ -168,12 +168,6 @@ struct TracerTests {
 
     // MARK: Files
 
-    private static let sharedDisk: TracedRun = {
-        var run = TracedRun()
-        run.usesNamespaces = false
-        return run
-    }()
-
     @Test(.enabled(if: TestSystem.permitsNamespaces, "needs namespaces"))
     func files_ofTheUser_stayAsTheyAre() {
         folder.write(Array("old".utf8), to: "changed")
@@ -198,28 +192,6 @@ struct TracerTests {
         expectEqual(TracedRun.runScript(script), "")
     }
 
-    @Test(
-        arguments: [
-            ("echo > own/a; cat old; echo > /dev/null; mkdir own 2> /dev/null", nil),
-            ("echo > a.log; echo > b", "a.log"),
-            ("mkdir a; mkdir b", "a"),
-            ("rm old", "old"),
-        ] as [(String, String?)]
-    )
-    func sharedDisk_getsOneWarning_forTheFirstChangeOutsideTheOwnFolder(script: String, file: String?) throws {
-        let path = try require(Files.realPath(of: folder.path))
-        folder.write([], to: "old")
-        mkdir(path + "/own", 0o700)
-
-        let output = TracedRun.runScript(
-            "cd \(path); " + script,
-            variables: ["TMPDIR=\(path)/own"],
-            with: Self.sharedDisk
-        )
-        let warning = "on your disk, which all machines and runs share here: use $TMPDIR (limitation: shared disk)"
-        expectEqual(output, file.map { "a program has changed \(path)/\($0) \(warning)" } ?? "")
-    }
-
     // MARK: Faults
 
     /// Runs a script on the machine of the client agent, and returns its exit status and its output.
@@ -242,6 +214,7 @@ struct TracerTests {
                     result = "\($0) \($1)"
                     done()
                 }
+                launch.variables = (try? host.disks.makeFolder()).map { ["TMPDIR=" + $0.path] } ?? []
                 launch.limit = .seconds(600)
                 let program = host.start(launch)
                 host.testbed.after(.seconds(seconds)) { action(host.testbed, program) }
@@ -259,7 +232,7 @@ struct TracerTests {
 
     @Test(arguments: [true, false])
     func fullDisk_failsTheCallsThatNeedSpace(usesNamespaces: Bool) throws {
-        let script = "cd \(folder.path); \(probe) full_disk"
+        let script = "cd $TMPDIR; \(probe) full_disk"
         let output = try run(script, at: 10, usesNamespaces: usesNamespaces) { testbed, _ in
             _ = try? testbed.perform(.inject(Injection(.fillDisk("machine:c1"))))
         }

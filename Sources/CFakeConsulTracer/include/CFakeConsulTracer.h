@@ -41,8 +41,9 @@ void tracer_kill_namespace(tracer_namespace *);
 void tracer_free_namespace(tracer_namespace *);
 
 /// Starts a program under a seccomp filter, traced by the calling thread, and waits for its exec event.
-/// Returns its process ID and that event's wait status, or a negative error number. The namespace may be null.
-int tracer_spawn(const tracer_namespace *, const char *folder, const char *path, char *const *arguments,
+/// Returns its process ID and that event's wait status, or a negative error number. The namespace may be null,
+/// and the descriptor of the Landlock rules may be -1.
+int tracer_spawn(const tracer_namespace *, int landlock, const char *folder, const char *path, char *const *arguments,
                  char *const *environment, int output, int errors, const struct sock_filter *filter,
                  unsigned short filter_length, int *status);
 

@@ -18,6 +18,8 @@ final class Machine {
     /// The restart that waits for its replicas to exit.
     var pendingRestart: Restart?
     var hasRestarted = false
+    /// True once its programs have changed one of the run's own files.
+    var hasChangedFiles = false
     var random: SeededRandom
 
     /// The number of active faults that fill its disk.

@@ -10,7 +10,9 @@ import Scenarios
 final class MachineSet: MachineDisks {
     /// Nil if all machines share the user's disk.
     private(set) var storage: Storage?
-    /// The reason why they do.
+    /// It protects that disk; nil if there is a `storage`.
+    private(set) var readOnlyDisk: ReadOnlyDisk?
+    /// The reason why there is no `storage`.
     private(set) var lackOfNamespaces: String?
     /// The real paths of the folders that all machines share with the user.
     private(set) var sharedFolders: [String] = []
@@ -24,6 +26,8 @@ final class MachineSet: MachineDisks {
 
     private unowned let tracer: Tracer
     private let userDisk = UserDisk()
+    /// The `TMPDIR`s that are on the user's disk.
+    private var temporaryFolders: [String] = []
     private var byAgent: [Int: Machine] = [:]
     /// The machine of the setup's commands, whose disk all others start from.
     private var image: Machine?
@@ -57,7 +61,10 @@ final class MachineSet: MachineDisks {
     func open() throws(IOError) {
         tracer.testbed.observeMachineFaults { [weak self] in self?.apply($0, at: $1, isOver: $2) }
         lackOfNamespaces = tracer.settings.usesNamespaces ? Self.systemError : "they are turned off"
-        guard lackOfNamespaces == nil else { return }
+        guard lackOfNamespaces == nil else {
+            readOnlyDisk = ReadOnlyDisk(usesLandlock: tracer.settings.usesLandlock)
+            return
+        }
 
         let folders = [".", tracer.settings.directory, Environment["HOME"] ?? "."]
         storage = try Storage(workingFolders: folders.compactMap(Files.realPath))
@@ -77,6 +84,7 @@ final class MachineSet: MachineDisks {
         }
         byAgent = [:]
         storage = nil
+        readOnlyDisk.take()?.removeSharedMemory()
         userDisk.removeFolders()
     }
 
@@ -231,6 +239,12 @@ final class MachineSet: MachineDisks {
             shutDown(machine)
             machine.hasRestarted = true
             let restart = machine.pendingRestart.take()
+            if storage == nil, restart == .wipingDisk, machine.hasChangedFiles {
+                tracer.record(
+                    .keptFiles,
+                    "without namespaces, wipe_data has kept the programs' files: permit namespaces"
+                )
+            }
             guard let storage, let layers = machine.layers else { continue }
 
             storage.discard(layers.memory)
@@ -253,7 +267,14 @@ final class MachineSet: MachineDisks {
     // MARK: Files
 
     func makeFolder() throws -> ProgramFolder {
-        try storage?.makeFolder() ?? userDisk.makeFolder()
+        if let storage {
+            return try storage.makeFolder()
+        }
+
+        let folder = try userDisk.makeFolder()
+        readOnlyDisk?.permitChanges(in: folder.path)
+        temporaryFolders.append(folder.path)
+        return folder
     }
 
     func makeCommonFolder() throws -> ProgramFolder {
@@ -267,6 +288,12 @@ final class MachineSet: MachineDisks {
             throw FakeConsulError("shared_folders: each machine needs its own \(path); name a folder below it")
         }
         sharedFolders.append(path)
+        readOnlyDisk?.permitChanges(in: path)
+    }
+
+    /// Returns true if a change of the file ends with the run. The path must not be in a shared folder.
+    func isOwn(_ path: String) -> Bool {
+        storage != nil || temporaryFolders.contains(where: path.isInside)
     }
 
     func ourPath(of path: String, at agent: Int) -> String? {

@@ -63,10 +63,24 @@ extension Tracee {
 
     func bindSocket() throws -> SystemCall.Action {
         let (pointer, length) = (self[1], int(2))
-        guard let socket = channel as? InternetSocket else { return .proceed }
+        guard let socket = channel as? InternetSocket else { return try bindUnixSocket() }
 
         try socket.bind(to: address(at: pointer, length: length))
         return .result(0)
+    }
+
+    /// A name that is not abstract becomes a file.
+    private func bindUnixSocket() throws -> SystemCall.Action {
+        let address = try bytes(Int(int(2)), at: self[1])
+        let path = Array(address.dropFirst(2).prefix { $0 != 0 })
+        guard SocketAddress(bytes: address).family == AF_UNIX, !path.isEmpty else { return .proceed }
+
+        do {
+            try requirePermission(to: .create, path, from: AT_FDCWD, followsLink: false)
+        } catch {
+            throw error.code == EEXIST ? SystemError(EADDRINUSE) : error
+        }
+        return .proceed
     }
 
     func listenOnSocket() throws -> SystemCall.Action {
@@ -123,7 +137,13 @@ extension Tracee {
     func controlDevice() throws -> SystemCall.Action {
         let (operation, pointer) = (int(1), self[2])
         let cloneFile: Int32 = 0x4004_9409
-        guard operation != cloneFile else { return try change(.init(descriptor: 0), needsSpace: .always) }
+        guard operation != cloneFile else { return try change(.init(descriptor: 0), .write) }
+
+        // Such an operation only passes data to the kernel, as that of `chattr` does.
+        let isSetter = UInt32(bitPattern: operation) >> 30 == 1
+        if isSetter, let file = file(descriptor), file.isRegular || file.isDirectory {
+            return try change(.init(descriptor: 0), .attributes)
+        }
         guard [SIOCGIFADDR, SIOCGIFDSTADDR, SIOCGIFBRDADDR, SIOCGIFNETMASK].contains(operation) else { return .proceed }
 
         var request = try bytes(MemoryLayout<ifreq>.size, at: pointer)

@@ -59,7 +59,7 @@ extension Tracee {
     func splice() throws -> SystemCall.Action {
         file(int(2)).map(process.program.willWrite)
         guard file(descriptor)?.isSocket != true else { return try receive(.file) }
-        return try change(.init(descriptor: 2), needsSpace: .always)
+        return try change(.init(descriptor: 2), .write)
     }
 
     func pollDescriptors() throws -> SystemCall.Action {
@@ -159,7 +159,7 @@ extension Tracee {
         guard let file = file(descriptor) else { return .proceed }
         guard file.isSocket else {
             process.program.willWrite(to: file)
-            return file.isRegular ? try change(.init(descriptor: 0), needsSpace: .always) : .proceed
+            return file.isRegular ? try change(.init(descriptor: 0), .write) : .proceed
         }
 
         var call = socketCall(on: file.st_ino, timeout: SO_SNDTIMEO)

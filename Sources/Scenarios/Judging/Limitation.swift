@@ -49,6 +49,9 @@ package struct Limitation: Sendable, Equatable {
         a.name == b.name
     }
 
+    /// True if a program has met it by trying to change one of the user's files.
+    package var isRefusedChange: Bool { self == .readOnlyDisk || self == .readOnlyFiles }
+
     /// The end of each message about it.
     var mention: String { "(limitation: \(name))" }
 
@@ -200,7 +203,18 @@ extension Limitation {
         "files without an overlay",
         "A folder is read-only if Linux can't put an overlay on it. Unless you are root, that applies to the files "
             + "directly in a folder that has a mount below it, and to those of another user or group.",
-        .obstacle
+        refusal
+    )
+    package static let readOnlyDisk = Limitation(
+        "read-only disk",
+        "In virtual time, where the system forbids namespaces, programs can only write to `$TMPDIR`, to "
+            + "`shared_folders`, and to new files in `/dev/shm`.",
+        refusal
+    )
+    private static let refusal: Handling = .noticed(
+        "A failure after a refused write is inconclusive, and names the file. A pass counts",
+        [.programs, .healthChecks, .watches],
+        .failure
     )
     package static let renamedFolders = Limitation(
         "renamed folders",
@@ -326,15 +340,18 @@ extension Limitation {
     )
     package static let sharedProcesses = Limitation(
         "shared processes",
-        "Where the system forbids namespaces, programs see the processes and the network interfaces of your computer. "
-            + "Their process IDs and memory addresses then don't follow the seed.",
+        "Where the system forbids namespaces, programs see the processes and the network interfaces of your computer, "
+            + "but can only signal their machine's processes. Their process IDs and memory addresses don't follow the seed.",
         .noticed("A warning says that a seed may not repeat")
     )
-    package static let sharedDisk = Limitation(
-        "shared disk",
-        "In real time, and where the system forbids namespaces, all machines and all runs share your disk. Only "
-            + "`$TMPDIR` is a replica's own, and a restart of its machine loses no files.",
-        .noticed("In virtual time, a warning names the first file that a program changes outside `$TMPDIR`")
+    package static let keptFiles = Limitation(
+        "kept files",
+        "In virtual time, where the system forbids namespaces, `wipe_data` doesn't remove the files of a machine's programs.",
+        .noticed(
+            "If they have written any, every expectation that depends on programs is inconclusive",
+            .programs,
+            .all
+        )
     )
 }
 
@@ -342,6 +359,11 @@ extension Limitation {
 
 extension Limitation {
     private static let unnoticed = [
+        Limitation(
+            "shared disk in real time",
+            "In real time, programs have no simulated machine. They can change your files, and a restart loses none.",
+            .unnoticed(cure: "Let them write only to `$TMPDIR`, or use virtual time")
+        ),
         Limitation(
             "unsynced writes",
             "A machine that loses power keeps the writes that its programs have not synced. A real machine can lose "
@@ -429,11 +451,12 @@ extension Limitation {
     private static let others: [Limitation] = [
         linksInRealTime, namesInRealTime, dateInRealTime, pagesInRealTime, clocksAndDisks, machinesInRealTime,
         sharedMachines, servicesInConfig, agentSecurity, forwarding, refusedCall, outsideServer, outsideCall,
-        processesInRealTime, newAddress, diskSize, readOnlyFiles, renamedFolders, slowStartsInRealTime, otherUser,
+        processesInRealTime, newAddress, diskSize, renamedFolders, slowStartsInRealTime, otherUser,
         startWithoutPort, computing, computingInService, flood, skippedCheck, unknownTarget, watchHandlers,
         largeGossipPool,
         uncountedRequests, overload,
-        capacity, busyProgram, metrics, controlRuns, latePages, longTTLs, sharedProcesses, sharedDisk, settings,
+        capacity, busyProgram, metrics, controlRuns, latePages, longTTLs, sharedProcesses, readOnlyDisk, readOnlyFiles,
+        keptFiles, settings,
     ]
 
     static let all: [Limitation] = others + unnoticed + harmless

@@ -89,8 +89,9 @@ extension OutageTest {
     /// The doubts about the scraped targets, and about a monitor's calls and files. Those about rules are in notes.
     package var warnings: [String] {
         let ofPrograms = rows.filter { $0.shown.scenario.alertRules == nil }.flatMap { $0.shown.checks[0].warnings }
-        // Only the first run may have created the file.
-        let ofFiles = allRuns.flatMap(\.warnings).filter { $0.hasSuffix(Limitation.sharedDisk.mention) }.prefix(1)
+        // Each run can name other files.
+        let mentions = [Limitation.readOnlyDisk.mention, Limitation.readOnlyFiles.mention]
+        let ofFiles = allRuns.flatMap(\.warnings).filter { mentions.contains(where: $0.hasSuffix) }.prefix(1)
         return (rows.flatMap { $0.shown.record.alerts?.assumptions ?? [] } + ofPrograms + ofFiles).unique.filter(
             isRelevant
         )

@@ -18,6 +18,8 @@ package struct FinishedRun: Sendable {
     let seed: UInt64
     let raftMultiplier: Int
     let problem: Problem?
+    /// True if the run was aborted after a refused write. That is no error of the user's.
+    let isObstructed: Bool
     var history: History
     /// For each expectation about pages, calls or alerts, those of the whole scenario. A control run can remove some.
     var pages: [Int: [Page]] = [:]
@@ -79,7 +81,9 @@ package struct FinishedRun: Sendable {
         resolved = run.resolved
         seed = testbed.seed
         raftMultiplier = testbed.state.raftMultiplier
-        self.problem = problem
+        let explained = problem.flatMap(limitations.explainingByRefusal)
+        self.problem = explained ?? problem
+        isObstructed = explained != nil
         self.history = history
 
         invariantChecks = run.invariantChecks

@@ -550,7 +550,12 @@ package final class RunningScenario {
         }
 
         programs.check(with: command) { [self] verdict in
-            let outcome = LimitationLog(self).outcome(verdict, at: end ?? now, dependingOn: [.programs, .healthChecks])
+            let outcome = LimitationLog(self).outcome(
+                verdict,
+                at: end ?? now,
+                checkedAt: now,
+                dependingOn: [.programs, .healthChecks]
+            )
             history?.observations[index] = .outcome(outcome)
             runChecks(expectations.dropFirst())
         }

@@ -130,7 +130,7 @@ struct OutageRunner: Sendable {
         }
 
         let result = ScenarioRun(run)
-        guard !result.isAborted else { throw OutageTest.AbortedRun(run: result) }
+        guard !result.isAborted, !result.isObstructed else { throw OutageTest.AbortedRun(run: result) }
         return result
     }
 

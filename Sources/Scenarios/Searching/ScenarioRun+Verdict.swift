@@ -5,7 +5,7 @@ import FakeConsul
 extension ScenarioRun {
     /// The overall result. A run that was aborted is inconclusive.
     public var verdict: Verdict {
-        if isAborted, let reason = problem?.reason {
+        if isAborted || isObstructed, let reason = problem?.reason {
             return .inconclusive(hidingSecrets(in: reason))
         }
 

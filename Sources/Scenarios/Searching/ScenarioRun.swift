@@ -18,14 +18,17 @@ public struct ScenarioRun: Sendable {
     /// The failed expectations, with the measured values; empty if the run passed or lacks evidence.
     public var failures: [String] {
         let last = problem.map { [($0.kind == .aborted ? "" : "did not converge: ") + $0.reason] } ?? []
-        return (violations.map(\.text) + last).map(hidingSecrets)
+        return (violations.map(\.text) + (isObstructed ? [] : last)).map(hidingSecrets)
     }
 
     /// True if the ``verdict`` is a pass.
     public var passed: Bool { verdict.isPass }
 
     /// True if a step could not be executed, or the scenario is too large. An earlier failure takes precedence.
-    public var isAborted: Bool { problem?.kind == .aborted && violations.isEmpty }
+    public var isAborted: Bool { problem?.kind == .aborted && violations.isEmpty && !isObstructed }
+
+    /// True if the run has ended early, and a refused write can be the cause.
+    package var isObstructed: Bool { record.isObstructed && violations.isEmpty }
 
     /// True to report inconclusive checks to JUnit as skipped, and not as errors.
     public var allowsInconclusive = false

@@ -25,7 +25,7 @@ package final class ScenarioRunner: Sendable {
     private let freeJobs: Locked<[Int]>
     private let jobEnded = ConditionVariable()
 
-    package static let interruption = "the run was interrupted"
+    package static let interruption: String = RunningScenario.interruption
 
     /// - Parameters:
     ///   - engine: nil to reject scenarios with programs.

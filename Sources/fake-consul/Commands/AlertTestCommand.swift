@@ -163,7 +163,8 @@ struct AlertTestCommand {
         }
 
         if case .failure(let error as OutageTest.AbortedRun) = result {
-            throw CommandError(error.run.description)
+            let status = error.run.verdict.exitStatus(allowingInconclusive: call.allowsInconclusive)
+            throw CommandError(error.run.description, status: error.run.isObstructed ? status : 1)
         }
 
         var test = try result.get()

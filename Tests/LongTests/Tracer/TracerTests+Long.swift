@@ -13,9 +13,8 @@ import Testing
 extension TracerTests {
     /// The runs compete for one CPU, so that the kernel preempts their threads and their tracers at any point.
     @Test func idleDetection_neverMovesTheClockOfABusyProgram() {
-        let scripts = (0..<20).map { "\(probe) stress \(folder.path)/\($0)" }
-        let variables = ["TMPDIR=" + folder.path]
-        expectEqual(Set(Threads.map(scripts) { TracedRun.runScript($0, variables: variables) }), ["ok"])
+        let scripts = (0..<20).map { "\(probe) stress $TMPDIR/\($0)" }
+        expectEqual(Set(Threads.map(scripts) { TracedRun.runScript($0) }), ["ok"])
     }
 
     @Test(arguments: ["while :; do :; done", "while :; do echo; done", "while :; do (:); done"])

@@ -69,6 +69,10 @@ struct LimitationLog {
 
             var gap = Gap(results, encounter)
             gap.margin = encounter.lostTime
+            // A program may only miss its file much later, as after a restart.
+            if encounter.limitation.isRefusedChange, let period {
+                gap.trial = period.lowerBound..<Self.never
+            }
             return gap
         case .obstacle, .noticed, .rejected, .unnoticed, .harmless:
             return nil
@@ -76,8 +80,28 @@ struct LimitationLog {
     }
 
     /// Returns the result of a check of the whole run, with the gaps that can have decided it.
-    func outcome(_ verdict: Verdict, at time: Duration, dependingOn inputs: Limitation.Inputs) -> Outcome {
+    ///
+    /// - Parameter checkTime: the time at which a command has found the result, if that is after the scenario's end.
+    func outcome(
+        _ verdict: Verdict,
+        at time: Duration,
+        checkedAt checkTime: Duration? = nil,
+        dependingOn inputs: Limitation.Inputs
+    ) -> Outcome {
         let window = Window(start: .zero, end: Self.never, countsFrom: nil, scenarioEnd: Self.never)
-        return Outcome(verdict: verdict, at: time, gaps: gaps(for: inputs, in: window))
+        var gaps = gaps(for: inputs, in: window)
+        for index in gaps.indices where gaps[index].trial?.contains(checkTime ?? time) == true {
+            gaps[index].trial = nil
+        }
+        return Outcome(verdict: verdict, at: time, gaps: gaps)
+    }
+
+    /// Adds the refused writes to the reason for an abort; nil if none can have caused it.
+    func explainingByRefusal(_ problem: FinishedRun.Problem) -> FinishedRun.Problem? {
+        guard problem.kind == .aborted, problem.reason != RunningScenario.interruption,
+            let refusal = encounters.first(where: \.limitation.isRefusedChange)?.text
+        else { return nil }
+
+        return (.aborted, problem.reason.contains(refusal) ? problem.reason : "\(problem.reason); \(refusal)")
     }
 }

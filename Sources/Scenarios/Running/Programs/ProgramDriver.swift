@@ -9,6 +9,11 @@ package typealias ProgramDriver =
 /// Starts work on the simulation's thread, which calls `done` once. Returns the closure that makes it end early.
 package typealias ProgramWork = (any ProgramHost, _ done: @escaping () -> Void) -> (_ reason: String?) -> Void
 
+extension RunningScenario {
+    /// The reason with which a cancelled run is aborted.
+    static let interruption: String = "the run was interrupted"
+}
+
 /// The limitations of one run of programs.
 package struct RunRemarks: Sendable {
     /// The reasons why the run says nothing about the program, each with its advice.
@@ -19,6 +24,8 @@ package struct RunRemarks: Sendable {
     package var notes: [String] = []
     /// The notes about refused connections, which are gaps only if the program stays unhealthy.
     package var closedPorts: [String] = []
+    /// The description of the writes that were refused, which is a gap only if the program fails.
+    package var refusedChange: String?
     /// True if another attempt may have no gap.
     package var needsRepetition = false
     /// The description of a thread that ended the run by never sleeping.
