@@ -43,6 +43,8 @@ struct TestProcess {
         // A failure that an earlier test run has left behind would change a search.
         variables["FAKE_CONSUL_CACHE"] = "off"
         variables["FAKE_CONSUL_IGNORE_OVERLOAD"] = "1"
+        // A real Consul, or the agent of another test, may listen at port 8500.
+        variables["FAKE_CONSUL_DEFAULT_PORT"] = "0"
         variables.merge(environment) { $1 }
         child = try ChildProcess(
             inForeground: ["/bin/bash", "-c", Self.launcher, "bash", files.path, folder?.path ?? "."] + command,

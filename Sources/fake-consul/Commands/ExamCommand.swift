@@ -26,6 +26,7 @@ private enum ExamRunner {
         exam.seed = cluster.seed ?? exam.seed
         try configure(&exam, from: call)
         try selectRuns(of: &exam, from: call)
+        try ProgramRuntime.prepare(isVirtual: exam.isVirtual)
         try cluster.announceCopy(for: call)
 
         let reports = try ReportFiles(call, json: \ExamReport.json, html: \.html, junit: \.junit)
@@ -153,10 +154,7 @@ private enum ExamRunner {
     }
 
     private static func configure(_ exam: inout Exam, from call: CommandCall) throws {
-        exam.isVirtual = try ProgramRuntime.prepareVirtualTime(
-            for: call,
-            otherwise: "The exam runs in real time, and finds less."
-        )
+        exam.isVirtual = !call.isOn("real-time")
         exam.replicas = try call.integer("replicas") ?? 1
         guard Exam.replicaRange.contains(exam.replicas) else {
             throw CommandError("-replicas: must be from 1 to \(Exam.replicaRange.upperBound)")

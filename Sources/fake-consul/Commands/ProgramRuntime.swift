@@ -15,28 +15,17 @@ final class ProgramRuntime: Sendable {
         interruption != nil
     }
 
-    /// Returns true if programs run in virtual time. Call it on the main thread, before any other one starts.
+    /// Throws unless programs can run safely: in virtual time, or in real time if the user has asked for that.
     ///
-    /// - Parameter consequence: the sentence to print if the platform only has real time.
-    static func prepareVirtualTime(for call: CommandCall, otherwise consequence: String) throws -> Bool {
-        guard !call.isOn("real-time") else { return false }
-
-        do throws(TracingError) {
-            try TracedRun.selfTest()
-        } catch {
-            guard case .unsupportedPlatform = error else {
-                throw CommandError("Virtual time \(error). Pass -real-time to run without it.")
-            }
-
-            Terminal.printError("Virtual time \(error). \(consequence)")
-            return false
-        }
-
-        TracedRun.prepareProcess()
-        return true
+    /// - Parameter cure: the sentence that says how to run without virtual time.
+    static func prepare(isVirtual: Bool, cure: String = realTimeCure) throws {
+        guard isVirtual else { return try DefaultPort.requireFree(or: "run without -real-time") }
+        try requireVirtualTime(because: cure)
     }
 
-    /// Prepares virtual time like `prepareVirtualTime`, but throws if it is not available.
+    static let realTimeCure: String = "To run the programs on your real disk and network instead, pass -real-time."
+
+    /// Prepares virtual time, or throws. Call it on the main thread, before any other one starts.
     static func requireVirtualTime(because reason: String) throws {
         do throws(TracingError) {
             try TracedRun.selfTest()

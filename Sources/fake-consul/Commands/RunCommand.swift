@@ -53,9 +53,12 @@ enum RunCommand {
             return 1
         }
 
+        let portConflict = DefaultPort.conflict()
+        portConflict.map(UserCommandRun.printNotice)
+
         let allowsInconclusive = FlagSet.bool(values[allowInconclusive.name] ?? "") == true
         guard let list = values["sim-consul-version"], list.contains(",") else {
-            return runOnce(command, flags, allowsInconclusive: allowsInconclusive)
+            return runOnce(command, flags, isPortTaken: portConflict != nil, allowsInconclusive: allowsInconclusive)
         }
 
         do {
@@ -69,11 +72,28 @@ enum RunCommand {
         }
     }
 
-    /// Runs the command against a new simulation. Returns its exit status, unless random faults haven't tested it.
-    private static func runOnce(_ command: [String], _ flags: AgentFlags, allowsInconclusive: Bool) -> Int32 {
+    /// Runs the command against a new simulation. Returns its exit status, unless a success proves nothing.
+    ///
+    /// - Parameter isPortTaken: true if another process listens at the `DefaultPort`.
+    private static func runOnce(
+        _ command: [String],
+        _ flags: AgentFlags,
+        isPortTaken: Bool,
+        allowsInconclusive: Bool
+    ) -> Int32 {
         do {
-            let run = try execute(command, in: start(flags))
-            guard let verdict = run.scenarioRun?.verdict, run.status == 0 else { return run.status ?? 1 }
+            let process = try start(flags)
+            let run = try execute(command, in: process)
+            var verdict = run.scenarioRun?.verdict
+            if isPortTaken, process.host.exposure.requests == 0 {
+                let doubt = Verdict.inconclusive(
+                    "the command sent no request to the simulation, so it may have used the server at port "
+                        + "\(DefaultPort.number): let it read CONSUL_HTTP_ADDR, or stop that server"
+                )
+                UserCommandRun.printNotice("\(doubt)")
+                verdict = verdict?.isFailure == true ? verdict : doubt
+            }
+            guard let verdict, run.status == 0 else { return run.status ?? 1 }
             return verdict.exitStatus(allowingInconclusive: allowsInconclusive)
         } catch {
             return report(error, prefix: "==> ")

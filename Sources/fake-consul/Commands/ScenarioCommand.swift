@@ -38,13 +38,14 @@ struct ScenarioCommand: Sendable {
         }
 
         let hasProcesses = call.command == nil && scenarios.contains(where: \.startsProcesses)
-        var isVirtual = hasProcesses
-        if hasProcesses, !call.isOn("real-time"), scenarios.contains(where: \.mayPage) {
-            let cure =
-                "If your monitor can't page a real person, give each receiver pages = false, and pass -real-time."
-            try ProgramRuntime.requireVirtualTime(because: cure)
+        let isVirtual = hasProcesses && !call.isOn("real-time")
+        if call.command != nil {
+            try DefaultPort.requireFree(or: "declare the command in a program block, which runs in virtual time")
         } else if hasProcesses {
-            isVirtual = try ProgramRuntime.prepareVirtualTime(for: call, otherwise: "Programs run in real time.")
+            let ofMonitor =
+                "If your monitor can't page a real person, give each receiver pages = false, and pass -real-time."
+            let cure = scenarios.contains(where: \.mayPage) ? ofMonitor : ProgramRuntime.realTimeCure
+            try ProgramRuntime.prepare(isVirtual: isVirtual, cure: cure)
         }
         let hosts = isVirtual ? try scenarios.flatMap { try rules.addRules(to: $0).outsideHosts } : []
         let certificates = isVirtual ? try ProgramCertificates(for: cluster, hosts: hosts) : nil

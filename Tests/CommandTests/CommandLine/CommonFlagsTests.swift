@@ -35,7 +35,8 @@ struct CommonFlagsTests {
         }
 
         // With a setup that fails, an exam ends as soon as it has started its cluster.
-        let program = line.hasPrefix("exam -setup") ? ["--", "true"] : []
+        let mode: [String] = TestSystem.permitsTracing ? [] : ["-real-time"]
+        let program = line.hasPrefix("exam -setup") ? mode + ["--", "true"] : []
         let arguments = line.split(separator: " ").map(String.init) + program
         return try await BuiltCommand.run(arguments, in: URL(fileURLWithPath: folder.path))
     }

@@ -339,9 +339,9 @@ if not tracing.is_permitted():
     sys.exit()
 
 failures = []
-check_start(tracing.PTRACE, errno.EPERM, INCONCLUSIVE, "The exam runs in real time")
-check_start(tracing.PROCESS_VM_READV, errno.EPERM, INCONCLUSIVE, "The exam runs in real time")
-check_start(tracing.SECCOMP, errno.ENOSYS, INCONCLUSIVE, "The exam runs in real time")
+check_start(tracing.PTRACE, errno.EPERM, ERROR, "instead, pass -real-time")
+check_start(tracing.PROCESS_VM_READV, errno.EPERM, ERROR, "instead, pass -real-time")
+check_start(tracing.SECCOMP, errno.ENOSYS, ERROR, "instead, pass -real-time")
 check_start(tracing.SECCOMP, errno.EINVAL, ERROR, "Virtual time has failed its self-test")
 
 with tempfile.TemporaryDirectory() as work:

@@ -36,6 +36,20 @@ extension ReadmeTests {
         let passed = try await BuiltCommand.run(arguments, in: directory)
         expectEqual(passed.verdict, .passed, "\(passed)")
         expect(passed.output, hasPrefix: "PASS outage.hcl")
+
+        // In a fresh clone, Python tries to write its cache.
+        let programs = folder.path + "/Examples/chaos/programs"
+        try FileManager.default.removeItem(atPath: folder.path + "/Examples")
+        try FileManager.default.createDirectory(atPath: programs, withIntermediateDirectories: true)
+        for name in ["/worker.py", "/common.py"] {
+            try FileManager.default.copyItem(atPath: root + "/Examples/chaos/programs" + name, toPath: programs + name)
+        }
+        for (bug, verdict) in [(bug, CommandVerdict.failed), ("", .passed)] {
+            let variables: [String: String] = ["BUG": bug, "PYTHONDONTWRITEBYTECODE": ""]
+            let outcome = try await BuiltCommand.run(arguments, denying: .mount, environment: variables, in: directory)
+            expectEqual(outcome.verdict, verdict, "\(outcome)")
+        }
+        expectEqual(try FileManager.default.contentsOfDirectory(atPath: programs).count, 2)
         withExtendedLifetime(folder) {}
     }
 
