@@ -7,7 +7,8 @@ import FakeConsulLibC
 
 /// The rules with which the kernel denies a process all writes, except in some folders. See landlock(7).
 ///
-/// They don't cover the attributes of a file, and before Linux 6.2, they don't cover `truncate`.
+/// They don't cover the attributes of a file. They only cover `truncate` from Linux 6.2, and writing to an existing
+/// file if `/dev/mqueue` exists.
 final class Landlock {
     let descriptor: Int32
 
@@ -18,6 +19,7 @@ final class Landlock {
     private static let truncate: Int = 1 << 14
     /// The rights to remove, create and move each kind of file.
     private static let changeFolder: Int = 0x3ff0
+    private static let messageQueues: String = "/dev/mqueue"
 
     /// Returns nil if the kernel lacks Landlock, or only has its first version, which denies moving a file at all.
     ///
@@ -29,7 +31,9 @@ final class Landlock {
         let version = systemCall(Self.createRuleset, 0, 0, askForVersion)
         guard version >= 2 else { return nil }
 
-        let write = version >= 3 ? Self.writeFile | Self.truncate : Self.writeFile
+        // Writing to a POSIX message queue needs a rule too, and a rule needs a mount.
+        let opening: Int = Files.isDirectory(Self.messageQueues) ? Self.writeFile : 0
+        let write: Int = version >= 3 ? opening | Self.truncate : opening
         let all = write | Self.changeFolder
         let result = withUnsafePointer(to: all) { systemCall(Self.createRuleset, Int(bitPattern: $0), 8) }
         guard result >= 0 else { return nil }
@@ -38,7 +42,7 @@ final class Landlock {
         for folder in folders {
             allow(all, below: folder)
         }
-        for folder in deviceFolders {
+        for folder in deviceFolders + [Self.messageQueues] {
             allow(write, below: folder)
         }
     }

@@ -80,7 +80,10 @@ extension ScenarioProgramTests {
         expect(outcome.output, contains: #"probe "year""#, "\(outcome)")
     }
 
-    @Test(arguments: ["mkdir data.$$", "! kill -0 $(cat app.pid) && echo $$ > app.pid"])
+    @Test(
+        .enabled(if: TestSystem.permitsNamespaces, "needs namespaces"),
+        arguments: ["mkdir data.$$", "! kill -0 $(cat app.pid) && echo $$ > app.pid"]
+    )
     func fileOfAnEarlierRun_doesNotCollideWithTheProcessIDs(command: String) async throws {
         let text = Self.printing("started", with: command + " && echo started")
         try await expectRun(text, verdict: .passed, prints: "PASS")
@@ -176,6 +179,7 @@ extension ScenarioProgramTests {
         write(server, to: "server.py")
 
         let text = """
+            shared_folders = ["."]
             given { run = "openssl req -x509 -newkey ed25519 -nodes -keyout key.pem -out cert.pem -subj /CN=a" }
             program "web" { command = "/usr/bin/python3 server.py" }
             probe "p" {
