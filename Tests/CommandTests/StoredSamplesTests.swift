@@ -118,7 +118,9 @@ struct StoredSamplesTests {
         try copy("cluster", of: sample)
         let world = try start("cluster", of: sample)
         try sample.expectResponses("cluster", of: world, at: "c1")
-        expectEqual(Set(world.cluster.digests).count, 1)
+
+        // A write can be in flight.
+        expect(world.wait { Set(world.cluster.digests).count == 1 })
     }
 
     @Test(arguments: BinaryVersion.allCases)
@@ -153,7 +155,7 @@ struct StoredSamplesTests {
 
         let headers: [(String, String)] = [("X-Consul-Token", try sample.token())]
         let id = world.submit("PUT", "/v1/snapshot", headers: headers, body: try sample.bytes(of: "state.snap"))
-        expectEqual(world.takeResponse(to: id, within: .seconds(10))?.response?.status, .ok)
+        expectEqual(world.takeResponse(to: id, within: .seconds(10))?.response.status, .ok)
         try sample.expectResponses("servers", of: world)
     }
 

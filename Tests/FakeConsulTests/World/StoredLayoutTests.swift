@@ -98,8 +98,10 @@ private final class RecordLayouts {
 
     /// Each field has its type and its rank among the record's properties, which tells fields of one type apart.
     private func add<Record: BinaryRecord>(record: Record.Type) {
-        guard lines.updateValue("", forKey: ObjectIdentifier(record)) == nil else { return }
+        guard lines[ObjectIdentifier(record)] == nil else { return }
 
+        // A record can contain itself.
+        lines[ObjectIdentifier(record)] = ""
         var value = Record()
         var fields = Fields(layouts: self)
         let start = withUnsafeMutablePointer(to: &value) { pointer -> Int in
