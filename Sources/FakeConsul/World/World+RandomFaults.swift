@@ -4,8 +4,6 @@
 extension World {
     /// The maximum number of schedules that play at the same time. Each one holds up to thousands of faults.
     private static let maxSchedules = 16
-    /// The time after a schedule by which the agents that it has restarted have joined by themselves.
-    private static let joinTime = Duration.seconds(35)
 
     /// Draws the schedule of a `random_faults` injection for this cluster, and changes nothing.
     ///
@@ -48,10 +46,6 @@ extension World {
         let seeded = Injection(.randomFaults(kinds, seed: schedule.seed), lifetime: fault.injection.lifetime)
         let state = cluster.register(ActiveFault(id: fault.id, injection: seeded, since: fault.since))
         play(schedule, from: 0, as: fault.id)
-        if let lifetime = fault.injection.lifetime, !cluster.isMultiProcess {
-            // No client can recover from a split pool.
-            cluster.schedule(after: lifetime + Self.joinTime, owner: self) { $0.cluster.joins.mergeSplitPools() }
-        }
         return state
     }
 

@@ -461,7 +461,7 @@ package final class RunningScenario {
             let text = "\(problem) \(limit) after the end; if it needs longer, increase convergence_timeout"
             let outcome = LimitationLog(self).outcome(.failed(text), at: now, dependingOn: .programs)
             let verdict = outcome.judgement.verdict
-            return finish(with: (verdict.isFailure ? .notConverged : .aborted, verdict.reason))
+            return finish(with: (verdict.isFailure ? .unfinishedJob : .aborted, verdict.reason))
         }
 
         recordDoubt(
@@ -480,7 +480,7 @@ package final class RunningScenario {
             return testbed.after(.seconds(1)) { [self] in awaitConvergence(until: deadline) }
         }
         if let problem {
-            return finish(with: (.notConverged, problem + adviceForStoppedAgent))
+            return finish(with: (.notConverged(problem.kind), problem.text + adviceForStoppedAgent))
         }
         stopClients(by: deadline)
     }
@@ -514,7 +514,7 @@ package final class RunningScenario {
     private func awaitEqualState(until deadline: Duration) {
         guard let difference = testbed.state.difference else { return readBack(kvHistory.keys.sorted()[...]) }
         if now > deadline {
-            return finish(with: (.notConverged, difference))
+            return finish(with: (.notConverged(difference.kind), difference.text))
         }
         testbed.after(.milliseconds(100)) { [self] in awaitEqualState(until: deadline) }
     }

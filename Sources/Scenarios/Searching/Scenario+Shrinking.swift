@@ -100,7 +100,12 @@ extension Scenario {
 extension ScenarioRun {
     /// The first failure, without the measured value; nil if the run has not failed.
     var firstFailure: String? {
-        verdict.isFailure ? violations.first?.what ?? "did not converge" : nil
+        guard verdict.isFailure else { return nil }
+
+        if violations.isEmpty, case .notConverged(let kind)? = problem?.kind {
+            return "did not converge: " + kind.rawValue
+        }
+        return violations.first?.what ?? "did not converge"
     }
 }
 

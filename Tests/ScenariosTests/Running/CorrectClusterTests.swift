@@ -89,6 +89,13 @@ struct CorrectClusterTests {
         expect(run.failures.joined(), contains: "does not see c1, whose name gossip knows at another address")
     }
 
+    @Test func shrinking_keepsTheReasonForNotConverging() throws {
+        let moved = try run(#"step { at = "5s"  restart = "c1"  new_address = true }"#)
+        let stopped = try run(#"step { at = "5s"  request = "PUT /v1/agent/leave"  to = "c1" }"#)
+        expect(stopped.failures.joined(), contains: "did not converge")
+        expectNotEqual(moved.firstFailure, stopped.firstFailure)
+    }
+
     @Test func failure_showsTheValueBeforeTheHealing() throws {
         let crash = #"step { at = "5s"  crash = "clients" }"#
         let run = try run(Self.web, crash, #"expect { that = "instances of web = 1" }"#)

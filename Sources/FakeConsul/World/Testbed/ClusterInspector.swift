@@ -76,23 +76,24 @@ package struct ClusterInspector {
 
     /// The reason why the cluster has not converged; nil if it has. In a converged cluster, all servers of a datacenter
     /// follow one leader, and all agents see each other.
-    package var convergenceProblem: String? {
+    package var convergenceProblem: ConvergenceProblem? {
         for (datacenter, servers) in cluster.serversByDatacenter {
             guard let leader = leader(of: datacenter), let id = cluster.agents[leader].server?.id else {
-                return "\(datacenter) has no leader"
+                return ConvergenceProblem(.noLeader, "\(datacenter) has no leader")
             }
 
             if cluster.agents[leader].server?.leadership?.isEstablished != true {
                 let reason = cluster.agents[leader].bootstrapError(reloading: cluster.agents[leader].configuration)
-                return "the leader of \(datacenter) is not ready" + (reason.map { ": " + $0 } ?? "")
+                let text = "the leader of \(datacenter) is not ready" + (reason.map { ": " + $0 } ?? "")
+                return ConvergenceProblem(.leaderNotReady, text)
             }
 
             for server in servers where !cluster.isDownAsInSource(server) {
                 if cluster.links[server.machine] != .running {
-                    return "\(server.name) is not running"
+                    return ConvergenceProblem(.stoppedServer, "\(server.name) is not running")
                 }
                 if server.server?.raft.leader != id {
-                    return "\(server.name) does not follow the leader"
+                    return ConvergenceProblem(.serverWithoutLeader, "\(server.name) does not follow the leader")
                 }
             }
         }
@@ -104,9 +105,11 @@ package struct ClusterInspector {
 
             for member in cluster.agents where member.identity.datacenter == observer.identity.datacenter {
                 if !cluster.membership.isReached(member, by: observer), !cluster.isDownAsInSource(member) {
-                    let conflict = ", whose name gossip knows at another address: keep it down for longer"
-                    let cause = cluster.membership.isRejected(member) ? conflict : ""
-                    return "\(observer.name) does not see \(member.name)\(cause)"
+                    let text = "\(observer.name) does not see \(member.name)"
+                    guard cluster.membership.isRejected(member) else { return ConvergenceProblem(.unseenMember, text) }
+
+                    let cause = ", whose name gossip knows at another address: keep it down for longer"
+                    return ConvergenceProblem(.memberAtNewAddress, text + cause)
                 }
             }
         }
@@ -116,15 +119,15 @@ package struct ClusterInspector {
 
     /// The difference between the servers of a datacenter; nil if all have the same data. While clients write, one
     /// server is always ahead.
-    package var difference: String? {
+    package var difference: ConvergenceProblem? {
         for (datacenter, servers) in cluster.serversByDatacenter {
             let servers = servers.filter { !cluster.isDownAsInSource($0) }
             let newest = servers.compactMap { $0.server?.raft.log.lastIndex }.max()
             if let server = servers.first(where: { $0.server?.lastApplied != newest }) {
-                return "\(server.name) is behind the others"
+                return ConvergenceProblem(.laggingServer, "\(server.name) is behind the others")
             }
             if Set(servers.compactMap { $0.server?.store.digest }).count > 1 {
-                return "the servers of \(datacenter) have different data"
+                return ConvergenceProblem(.differentData, "the servers of \(datacenter) have different data")
             }
         }
 

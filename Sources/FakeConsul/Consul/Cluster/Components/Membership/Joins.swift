@@ -46,13 +46,16 @@ final class Joins {
     /// Starts all joins of an agent whose process has just started.
     func begin(for agent: Agent) {
         let pools = agent.identity.poolsAreWAN
-        for wan in pools where membership.memberCount(seenBy: agent, wan: wan) <= 1 {
+        for wan in pools where isAlone(agent, wan: wan) {
             if membership.isRestoring {
-                joinPeersLater(agent, wan: wan)
+                joinPeersLater(agent, awaiting: awaitedPeers(of: agent, wan: wan), wan: wan)
             } else if hasPeers(agent, wan: wan) {
                 let delay = Self.startDelay.draw(&machines.random)
                 lastStart = max(lastStart, now + delay)
-                machines.runAfter(delay, at: agent) { $0.joins.joinPeers(agent, wan: wan) }
+                machines.runAfter(delay, at: agent) { cluster in
+                    let joins = cluster.joins
+                    joins.joinPeers(agent, awaiting: joins.awaitedPeers(of: agent, wan: wan), wan: wan)
+                }
             }
         }
 
@@ -63,21 +66,6 @@ final class Joins {
         // A server with a disabled WAN port tries too, and fails.
         for wan in agent.identity.isServer ? [false, true] : [false] {
             beginRetryJoin(agent, wan: wan)
-        }
-    }
-
-    /// Joins the parts of each pool that have forgotten each other, as an operator would.
-    func mergeSplitPools() {
-        let running = agents.filter { links[$0.machine] == .running && !$0.isLeaving }
-        let servers = running.filter(\.identity.isServer)
-        for agent in running {
-            for wan in agent.identity.poolsAreWAN {
-                let status = wan ? membership.wanStatus : membership.status
-                guard let server = servers.first(where: { isPeer($0, of: agent, wan: wan) }),
-                    status(server, agent) == .none, status(agent, server) == .none
-                else { continue }
-                membership.join(agent, to: server, wan: wan)
-            }
         }
     }
 
@@ -93,12 +81,42 @@ final class Joins {
         (wan ? delegate.serverAgents : agents).contains { isPeer($0, of: agent, wan: wan) }
     }
 
-    /// Joins an agent that has just started to its peers in one pool, as with `retry_join`.
-    private func joinPeers(_ agent: Agent, wan: Bool) {
+    /// Returns the peers that a new process tries to join until it has succeeded, as with `retry_join`.
+    ///
+    /// A client agent needs any one of the servers. A server needs every peer that has a process, because those may
+    /// have forgotten it, or have seen it leave. A peer that starts later does its own joins, so no pool stays split.
+    private func awaitedPeers(of agent: Agent, wan: Bool) -> [Agent] {
+        guard agent.identity.isServer else { return delegate.serverAgents.filter { isPeer($0, of: agent, wan: wan) } }
+        return (wan ? delegate.serverAgents : agents).filter {
+            isPeer($0, of: agent, wan: wan) && links[$0.machine] != .dead
+        }
+    }
+
+    /// Returns those of the awaited peers that an agent still has to join.
+    private func missingPeers(of agent: Agent, among awaited: [Agent], wan: Bool) -> [Agent] {
+        guard agent.identity.isServer else {
+            return awaited.contains { membership.isReached($0, by: agent) } ? [] : awaited
+        }
+
+        let status = wan ? membership.wanStatus : membership.status
+        return awaited.filter { links[$0.machine] != .dead && status($0, agent) == .none }
+    }
+
+    private func isAlone(_ agent: Agent, wan: Bool) -> Bool {
+        membership.memberCount(seenBy: agent, wan: wan) <= 1
+    }
+
+    /// Makes one attempt to join an agent to its peers in one pool.
+    private func joinPeers(_ agent: Agent, awaiting awaited: [Agent], wan: Bool, isRetry: Bool = false) {
         func accepts(_ peer: Agent, while condition: MachineCondition) -> Bool {
             isPeer(peer, of: agent, wan: wan) && links[peer.machine] == condition && !peer.isLeaving
                 && links.carriesGossip(between: agent.machine, and: peer.machine)
                 && !membership.isRejected(peer, wan: wan)
+        }
+
+        if isRetry, !isAlone(agent, wan: wan) {
+            let contacts = awaited.filter { accepts($0, while: .running) }
+            return join(agent, to: contacts[...], awaiting: awaited, wan: wan, skipsKnownContacts: true)
         }
 
         var contacts = delegate.serverAgents.filter { accepts($0, while: .running) }
@@ -108,7 +126,9 @@ final class Joins {
         contacts += delegate.serverAgents.filter { accepts($0, while: .frozen) }
 
         // In a large pool, all members learn of a join at once.
-        guard !membership.isInLargePool(agent, wan: wan) else { return join(agent, to: contacts.prefix(1), wan: wan) }
+        guard !membership.isInLargePool(agent, wan: wan) else {
+            return join(agent, to: contacts.prefix(1), awaiting: awaited, wan: wan)
+        }
 
         // Serf also joins a random member from its snapshot, so servers that restart together find the client agents.
         if agent.hasMembersToRejoin,
@@ -116,28 +136,45 @@ final class Joins {
         {
             contacts.insert(known, at: 0)
         }
-        join(agent, to: contacts[...], wan: wan)
+        join(agent, to: contacts[...], awaiting: awaited, wan: wan)
     }
 
     /// Joins an agent to one contact after the other, as memberlist does with a list of addresses.
-    private func join(_ agent: Agent, to contacts: ArraySlice<Agent>, wan: Bool, hasJoined: Bool = false) {
-        if let contact = contacts.first {
-            membership.join(agent, to: contact, wan: wan) { cluster, failure in
-                cluster.joins.join(agent, to: contacts.dropFirst(), wan: wan, hasJoined: hasJoined || failure == nil)
-            }
-        } else if !hasJoined {
-            joinPeersLater(agent, wan: wan)
+    private func join(
+        _ agent: Agent,
+        to contacts: ArraySlice<Agent>,
+        awaiting awaited: [Agent],
+        wan: Bool,
+        skipsKnownContacts: Bool = false
+    ) {
+        let rest = contacts.drop { skipsKnownContacts && missingPeers(of: agent, among: [$0], wan: wan).isEmpty }
+        guard let contact = rest.first else {
+            return joinPeersLater(agent, awaiting: missingPeers(of: agent, among: awaited, wan: wan), wan: wan)
+        }
+
+        membership.join(agent, to: contact, wan: wan) { cluster, failure in
+            // A contact that ignores the agent stays unknown, and another join would not change that.
+            let others = failure == nil && agent.identity.isServer ? awaited.filter { $0 !== contact } : awaited
+            cluster.joins.join(
+                agent,
+                to: rest.dropFirst(),
+                awaiting: others,
+                wan: wan,
+                skipsKnownContacts: skipsKnownContacts
+            )
         }
     }
 
-    /// Joins an agent to its peers after the interval of `retry_join`, if it is still alone then.
-    private func joinPeersLater(_ agent: Agent, wan: Bool) {
-        guard hasPeers(agent, wan: wan) else { return }
+    /// Tries again after the interval of `retry_join`, if the agent is still alone or lacks a peer then.
+    private func joinPeersLater(_ agent: Agent, awaiting awaited: [Agent], wan: Bool) {
+        guard !awaited.isEmpty || isAlone(agent, wan: wan) && hasPeers(agent, wan: wan) else { return }
 
         let settings = agent.configuration.join
         machines.runAfter(max(wan ? settings.wanInterval : settings.lanInterval, .seconds(1)), at: agent) { cluster in
-            if cluster.membership.memberCount(seenBy: agent, wan: wan) <= 1 {
-                cluster.joins.joinPeers(agent, wan: wan)
+            let joins = cluster.joins
+            let missing = joins.missingPeers(of: agent, among: awaited, wan: wan)
+            if !agent.isLeaving, !missing.isEmpty || joins.isAlone(agent, wan: wan) {
+                joins.joinPeers(agent, awaiting: missing, wan: wan, isRetry: true)
             }
         }
     }
