@@ -212,7 +212,7 @@ final class AgentProcess {
         let isPlainAgent = cluster.isSingleAgent && configuration.simulation.copy == nil
         let banner = isPlainAgent ? configuration.banner(ending: host.bannerFooter) : host.banner(seed: seed)
         // Consul prints its banner first. Ours has ports and a token that the startup log must not push off the screen.
-        let isBannerLast = !isPlainAgent || configuration.usesSimulationToken
+        let isBannerLast = !isPlainAgent || configuration.createdManagementToken != nil
         if !isBannerLast {
             Terminal.print(banner)
         }

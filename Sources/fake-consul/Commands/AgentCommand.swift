@@ -67,7 +67,8 @@ enum AgentCommand {
 
     /// Starts the agent or the cluster that the flags and files describe.
     static func start(_ flags: AgentFlags, isPrivate: Bool = false) throws -> AgentProcess {
-        let (configuration, warnings) = try ConfigurationLoader.load(flags)
+        var flags = flags
+        let (configuration, warnings) = try ConfigurationLoader.loadForListening(&flags)
         try configuration.checkBeforeStart()
         if flags.randomFaultsDuration == nil, !flags.excludedFaults.isEmpty {
             throw CommandError("-sim-random-faults-without: requires -sim-random-faults")
@@ -84,7 +85,7 @@ enum AgentCommand {
             scenarios: .library,
             configurationPaths: flags.configurationPaths,
             isPrivate: isPrivate
-        ) { try ConfigurationLoader.load(flags, copy: configuration.simulation.copy).configuration }
+        ) { [flags] in try ConfigurationLoader.load(flags, copy: configuration.simulation.copy).configuration }
 
         process.randomFaults = flags.randomFaultsDuration.map { (.randomFaults(kinds, seed: process.seed), $0) }
         return process

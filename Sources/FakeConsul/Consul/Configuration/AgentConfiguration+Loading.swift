@@ -34,7 +34,7 @@ extension AgentConfiguration {
             return try load(tree, configuredRelease, inputs, report)
         }
 
-        var seedData = try inputs.environment.readSeedData(path)
+        var seedData = try inputs.environment.readSeedData(path).salted(with: tree.salt)
         seedData.inputs = inputs
         let seeded = try seedData.settings(under: tree, release, report)
         do {

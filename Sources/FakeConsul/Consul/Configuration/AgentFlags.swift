@@ -71,8 +71,9 @@ package struct AgentFlags: Sendable {
             tree.merge(try source.read(report, release))
         }
 
-        // The release doesn't count, because our container image always sets it.
-        if prefersColdStart, tree.table("simulation").json.members.allSatisfy({ $0.name == "consul_version" }) {
+        // These keys don't count, because the user hasn't chosen them. Our container image always sets the release.
+        let implied: [String] = ["consul_version", "salt"]
+        if prefersColdStart, tree.table("simulation").json.members.allSatisfy({ implied.contains($0.name) }) {
             tree.set(["simulation", "cold_start"], to: .bool(true))
         }
 

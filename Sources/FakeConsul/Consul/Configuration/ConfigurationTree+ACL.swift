@@ -30,13 +30,15 @@ extension ConfigurationTree {
         }
     }
 
+    var salt: SecretSalt { SecretSalt(text: table("simulation").string("salt") ?? "") }
+
     private var lacksManagementToken: Bool {
         table("acl").bool("enabled") == true && !table("acl").table("tokens").has("initial_management")
     }
 
     /// Enables ACLs with a management token, which the agents also use for their own requests.
     mutating func enableACLs(defaultPolicy: String?) {
-        let token = table("acl").table("tokens").string("initial_management") ?? ACLToken.simulationSecret
+        let token = table("acl").table("tokens").string("initial_management") ?? salt.managementToken
         fill(["acl", "enabled"], with: .bool(true))
         fill(["acl", "tokens", "initial_management"], with: .string(token))
         fillAgentTokens(with: .string(token))
@@ -47,6 +49,19 @@ extension ConfigurationTree {
 }
 
 extension ACLToken {
-    /// The secret of the management token that a simulation creates if it enables ACLs itself.
+    /// The secret of the management token that a simulation on loopback creates if it enables ACLs itself.
     static let simulationSecret = "00000000-0000-4000-8000-00000000c0de"
+}
+
+extension SecretSalt {
+    /// The secret of the management token that a simulation creates if it enables ACLs itself.
+    var managementToken: String { salted(uuid: ACLToken.simulationSecret) }
+}
+
+extension AgentConfiguration {
+    /// The management token that the simulation has chosen; nil without ACLs, or if the user has chosen one.
+    package var createdManagementToken: String? {
+        let token: String = acl.tokens.initialManagement
+        return acl.isEnabled && token == simulation.salt.managementToken ? token : nil
+    }
 }

@@ -16,10 +16,23 @@ final class BuiltinACLs: LeaderRoutine {
             leader.log(.info, AgentLog.Line("agent.server", "initializing acls"))
             createPolicies()
             createInitialToken()
+            deleteWellKnownToken()
             createAnonymousToken()
         }
 
-        leader.propose(.acl(ACLCommand(serverManagementToken: leader.random.uuid())))
+        let secret: String = leader.configuration.simulation.salt.salted(uuid: leader.random.uuid())
+        leader.propose(.acl(ACLCommand(serverManagementToken: secret)))
+    }
+
+    /// Stored data can have the management token of a simulation on loopback, which other machines must not use.
+    private func deleteWellKnownToken() {
+        let configuration: AgentConfiguration = leader.configuration
+        guard !configuration.simulation.salt.text.isEmpty,
+            configuration.createdManagementToken != nil,
+            let token = leader.store.acl.token(secret: ACLToken.simulationSecret)
+        else { return }
+
+        leader.propose(.acl(ACLCommand(kind: .token, deleted: [token.accessorID])))
     }
 
     private func createPolicies() {

@@ -42,7 +42,8 @@ extension CertificateAuthority {
             var random = leader.random.fork("intermediate \(number)")
             let (pendingState, request) = try provider.intermediateRequest(
                 state ?? CAProviderState(id: provider.id),
-                &random
+                &random,
+                salt: leader.configuration.simulation.salt
             )
             leader.primaryMesh.signIntermediate(request.pem) { [weak self] outcome in
                 guard let self else { return }

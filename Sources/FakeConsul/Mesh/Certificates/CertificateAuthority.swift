@@ -183,7 +183,8 @@ final class CertificateAuthority: LeaderRoutine {
                 known ?? CAProviderState(id: provider.id),
                 serial: serial,
                 at: leader.clock.seconds,
-                &random
+                &random,
+                salt: leader.configuration.simulation.salt
             )
 
             steps += [.useSerial(serial), .setProviderState(state)]

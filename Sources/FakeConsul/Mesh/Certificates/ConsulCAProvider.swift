@@ -19,14 +19,15 @@ struct ConsulCAProvider: Sendable {
         _ state: CAProviderState,
         serial: UInt64,
         at now: Int64,
-        _ random: inout SeededRandom
+        _ random: inout SeededRandom,
+        salt: SecretSalt = SecretSalt()
     ) throws(CryptoError) -> CAProviderState {
         var state = state
         var generated: (key: PrivateKey, publicKey: PublicKey)?
         state.privateKey = settings.privateKey
 
         if settings.privateKey.isEmpty {
-            let key = try settings.newPrivateKey(&random)
+            let key = try settings.newPrivateKey(&random, salt: salt)
             let publicKey = key.publicKey
             state.privateKey = key.pem(with: publicKey)
             generated = (key, publicKey)
@@ -228,9 +229,10 @@ struct ConsulCAProvider: Sendable {
     /// Generates a new key, and the certificate request for the primary to sign (`GenerateIntermediateCSR`).
     func intermediateRequest(
         _ state: CAProviderState,
-        _ random: inout SeededRandom
+        _ random: inout SeededRandom,
+        salt: SecretSalt = SecretSalt()
     ) throws(CryptoError) -> (CAProviderState, CertificateRequest) {
-        let key = try settings.newPrivateKey(&random)
+        let key = try settings.newPrivateKey(&random, salt: salt)
         var state = state
         state.privateKey = key.pem
         let isAuthority = DERWriter.make { der in der.sequence { $0.boolean(true) } }

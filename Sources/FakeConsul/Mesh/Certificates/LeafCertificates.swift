@@ -315,7 +315,9 @@ final class LeafCertificates {
         let curve = Curve.p256
         let key = PrivateKey.ec(
             curve,
-            scalar: curve.group.privateKey(from: cluster.random.leaves.bytes(curve.size + 8))
+            scalar: curve.group.privateKey(
+                from: cluster.random.salt.salted(cluster.random.leaves.bytes(curve.size + 8))
+            )
         )
 
         let signed: CertificateRequest

@@ -175,7 +175,8 @@ extension LeaderView {
     }
 
     mutating func newPeeringSecret() -> String {
-        newID { $0.peerings.isTaken($1) }
+        let salt: SecretSalt = cluster.random.salt
+        return salt.salted(uuid: newID { $0.peerings.isTaken(salt.salted(uuid: $1)) })
     }
 
     /// Returns the gRPC addresses at which peers reach the servers. WAN addresses and TLS ports are preferred.

@@ -5,6 +5,10 @@ import FakeConsulLibC
 /// Collects everything that a configuration depends on: files, the host's name and its network interfaces.
 package enum ConfigurationLoader {
     static func inputs(_ flags: AgentFlags) throws(FormatError) -> AgentConfiguration.Inputs {
+        try translatingSite(readFiles(flags))
+    }
+
+    private static func readFiles(_ flags: AgentFlags) throws(FormatError) -> AgentConfiguration.Inputs {
         try flags.checkFormat()
         var warnings: [String] = []
         var files: [ConfigurationSource] = []
@@ -19,13 +23,19 @@ package enum ConfigurationLoader {
             )
         }
 
-        let baseCount = files.count
         for path in flags.configurationPaths {
             files += try sources(at: path, as: flags.format, &warnings)
         }
 
-        var inputs = AgentConfiguration.Inputs(flags: flags, files: files, environment: environment, warnings: warnings)
-        if flags.translatesSite, let site = try inputs.translateSite(after: baseCount) {
+        return AgentConfiguration.Inputs(flags: flags, files: files, environment: environment, warnings: warnings)
+    }
+
+    private static func translatingSite(
+        _ inputs: AgentConfiguration.Inputs
+    ) throws(FormatError) -> AgentConfiguration.Inputs {
+        var inputs = inputs
+        let baseCount: Int = Environment[ConsulRelease.environmentVariable] == nil ? 0 : 1
+        if inputs.flags.translatesSite, let site = try inputs.translateSite(after: baseCount) {
             printOnce(site.summary)
         }
 
@@ -50,6 +60,12 @@ package enum ConfigurationLoader {
     ) throws(FormatError) -> (configuration: AgentConfiguration, warnings: [String]) {
         var inputs = try inputs(flags)
         inputs.copy = copy
+        return try load(inputs: inputs)
+    }
+
+    private static func load(
+        inputs: AgentConfiguration.Inputs
+    ) throws(FormatError) -> (configuration: AgentConfiguration, warnings: [String]) {
         var loaded = try AgentConfiguration.load(inputs)
         loaded.configuration.tls.certificateExpiry = TLSMaterial.certificateExpiry(loaded.configuration.tls.internalRPC)
         for errorMessage in TLSMaterial.validationErrors(of: loaded.configuration) {
@@ -57,6 +73,23 @@ package enum ConfigurationLoader {
         }
 
         return loaded
+    }
+
+    /// Loads the configuration of an agent that will listen at the configured addresses. If other machines can reach
+    /// one of them, this adds a random `SecretSalt` to the flags, which must then be used for reloads.
+    package static func loadForListening(
+        _ flags: inout AgentFlags
+    ) throws(FormatError) -> (configuration: AgentConfiguration, warnings: [String]) {
+        // A file can be a pipe, which can only be read once.
+        var inputs = try readFiles(flags)
+        let loaded = try load(inputs: translatingSite(inputs))
+        guard loaded.configuration.isExposed, loaded.configuration.simulation.salt.text.isEmpty else { return loaded }
+
+        let salt: [UInt8] = (0..<32).map { _ in .random(in: 0...255) }
+        flags.values.set(["simulation", "salt"], to: .string(Base64.standard.encode(salt)))
+        inputs.flags = flags
+        inputs.copy = loaded.configuration.simulation.copy
+        return try load(inputs: translatingSite(inputs))
     }
 
     /// Merges the settings of flags, and of the files that they name, in the same order as an agent.

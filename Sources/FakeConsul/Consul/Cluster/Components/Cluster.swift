@@ -57,7 +57,7 @@ package final class Cluster {
     let isMultiProcess: Bool
     /// A token with all permissions, for the requests of the simulation and of a test's helpers. Every agent accepts it
     /// without a lookup.
-    let simulationToken: String
+    private(set) var simulationToken: String
     /// By secret.
     var providedTokens = SortedMap<ProvidedToken>()
     /// True once the first datacenter has had a leader, which has written the keys of the seed data.
@@ -166,6 +166,11 @@ package final class Cluster {
             "agent \(agent.number) added as number \(agents.count)"
         )
 
+        if agents.isEmpty {
+            random.salt = agent.configuration.simulation.salt
+            simulationToken = random.salt.salted(uuid: simulationToken)
+        }
+
         agents.append(agent)
         agentsByNode[CatalogKey.of(agent.identity.nodeName), default: []].append(agent.number)
 
@@ -233,6 +238,8 @@ struct ServiceMesh {
 final class RandomStreams {
     let seed: UInt64
     private let root: SeededRandom
+    /// The salt of the first agent. Every token and key that is drawn from a stream must pass through it.
+    fileprivate(set) var salt: SecretSalt = SecretSalt()
     /// The jitter of blocking queries.
     lazy var waits = root.fork("wait")
     lazy var retries = root.fork("hold")

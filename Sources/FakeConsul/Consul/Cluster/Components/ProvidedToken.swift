@@ -23,7 +23,11 @@ struct ProvidedToken {
         policy.rules = rules
         self.policy = policy.hashed
 
-        var token = ACLToken(accessorID: random.uuid(), secretID: random.uuid(), description: "Created by fake-consul")
+        var token = ACLToken(
+            accessorID: random.uuid(),
+            secretID: streams.salt.salted(uuid: random.uuid()),
+            description: "Created by fake-consul"
+        )
         token.policies = [ACLLink(id: id)]
         token.createTime = now
         self.token = token.hashed

@@ -83,7 +83,7 @@ extension Cluster {
         if token.isEmpty {
             return nil
         }
-        if token == simulationToken {
+        if token == simulationToken || isManagementTokenOfProcess(token) {
             return Authorizer(accessorID: "simulation", fallback: .manage)
         }
 
@@ -200,5 +200,15 @@ extension AgentView {
 
     func authorizer(for token: String) throws(ConsulError) -> Authorizer {
         try cluster.authorizer(for: token, at: agent)
+    }
+}
+
+extension Cluster {
+    /// Each process with a salt has chosen its own management token, and the servers only store those of their leaders.
+    fileprivate func isManagementTokenOfProcess(_ token: String) -> Bool {
+        guard isMultiProcess, agents.count > 1, token != ACLToken.simulationSecret else { return false }
+        return agents.contains {
+            $0.configuration.acl.tokens.initialManagement == token && $0.configuration.createdManagementToken != nil
+        }
     }
 }

@@ -56,9 +56,6 @@ extension AgentConfiguration.Simulation {
 }
 
 extension AgentConfiguration {
-    /// True if `ACLToken.simulationSecret` is a management token.
-    package var usesSimulationToken: Bool { acl.isEnabled && acl.tokens.initialManagement == ACLToken.simulationSecret }
-
     /// The first address beyond loopback at which clients would be served; nil if there is none.
     var remoteAddress: IPAddress? {
         var served = addresses.http + addresses.https + addresses.dns
@@ -66,6 +63,13 @@ extension AgentConfiguration {
             served.append(address)
         }
         return (addresses.clients + served.compactMap(\.ip)).first { !$0.isLoopback }
+    }
+
+    /// True if other machines can reach any listener: those for clients, or those that other processes join.
+    var isExposed: Bool {
+        let peers: [IPAddress] = [addresses.serfLAN, addresses.serfWAN] + addresses.grpcTLS.compactMap(\.ip)
+        let acceptsPeers: Bool = !simulation.isCluster && simulation.copy == nil && simulation.instances.isEmpty
+        return remoteAddress != nil || acceptsPeers && peers.contains { !$0.isLoopback }
     }
 
     /// Makes this the configuration of one of a copy's agents.

@@ -134,7 +134,7 @@ extension AgentConfiguration {
         // A copy must not accept the secret of its source's management token.
         let hidesToken = isCopy && shared.table("simulation").bool("keep_tokens") != true
         let configured = shared.table("acl").table("tokens").string("initial_management")
-        if let token = configured ?? (hidesToken ? ACLToken.simulationSecret : nil) {
+        if let token = configured ?? (hidesToken ? shared.salt.managementToken : nil) {
             for name in ["initial_management", "default"] where entry.table("acl").table("tokens").has(name) {
                 entry.set(["acl", "tokens", name], to: .string(token))
             }

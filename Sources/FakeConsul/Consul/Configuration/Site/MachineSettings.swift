@@ -29,8 +29,6 @@ struct MachineSettings {
         Stanza.root.fields.filter { $0.ignoreReason == .renamed }.map(\.name)
         + ["acl.tokens.master", "acl.tokens.agent_master"]
 
-    private static let gossipKey = String(repeating: "A", count: 43) + "="
-
     mutating func replace(in settings: inout ConfigurationTree) {
         if settings.table("auto_encrypt").bool("allow_tls") == true {
             settings.set(["connect", "enabled"], to: .bool(true))
@@ -67,16 +65,17 @@ struct MachineSettings {
     }
 
     /// Gives all agents the same gossip key and management token. No other token exists in a new cluster.
-    mutating func replaceSecrets(in agents: inout [ConfigurationTree]) {
+    mutating func replaceSecrets(in agents: inout [ConfigurationTree], salt: SecretSalt) {
+        let gossipKey: String = Base64.standard.encode(salt.salted([UInt8](repeating: 0, count: 32)))
         let isEncrypted = agents.contains { $0.string("encrypt")?.isEmpty == false }
         let hasACLs = agents.contains { $0.table("acl").bool("enabled") == true }
         let configured = agents.compactMap { $0.table("acl").table("tokens").string("initial_management") }
-        let token = configured.first { !$0.isEmpty } ?? ACLToken.simulationSecret
+        let token = configured.first { !$0.isEmpty } ?? salt.managementToken
         replaced += (isEncrypted ? ["encrypt"] : []) + (hasACLs ? ["acl.tokens"] : [])
 
         for index in agents.indices {
             let tokens = agents[index].table("acl").table("tokens")
-            agents[index]["encrypt"] = isEncrypted ? .string(Self.gossipKey) : nil
+            agents[index]["encrypt"] = isEncrypted ? .string(gossipKey) : nil
             agents[index].remove("acl.tokens")
             agents[index].set(["acl", "tokens", "initial_management"], to: .string(token))
 

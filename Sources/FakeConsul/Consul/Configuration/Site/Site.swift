@@ -23,7 +23,7 @@ package struct Site: Sendable {
     ]
 
     /// - Parameter base: the settings of a scenario or of the Swift options, which the files override.
-    fileprivate init(_ files: [SiteFile], over base: ConfigurationTree) throws(FormatError) {
+    fileprivate init(_ files: [SiteFile], over base: ConfigurationTree, salt: SecretSalt) throws(FormatError) {
         try reject(if: files.count > Self.maxFiles, "a cluster can have at most \(Self.maxFiles) configuration files")
 
         // A scenario's steps need its own tokens, and its services belong to the first agent.
@@ -41,7 +41,7 @@ package struct Site: Sendable {
             machine.replace(in: &agents[index])
         }
 
-        machine.replaceSecrets(in: &agents)
+        machine.replaceSecrets(in: &agents, salt: salt)
         datacenters = ClusterShape(agentSettings: agents).datacenters.map { ($0.name, $0.servers, $0.clients) }
         if let primary = agents[0].string("primary_datacenter"),
             !["", datacenters[0].name].contains(primary.lowercased())
@@ -162,7 +162,8 @@ extension AgentConfiguration.Inputs {
         let own = all.dropFirst(baseCount).filter { $0.folder != nil || $0.settings.isForProduction }
         guard own.contains(where: \.settings.isForProduction) else { return nil }
 
-        let site = try Site(own, over: ConfigurationTree(merging: all.prefix(baseCount).map(\.settings)))
+        let base: ConfigurationTree = ConfigurationTree(merging: all.prefix(baseCount).map(\.settings))
+        let site = try Site(own, over: base, salt: flags.values.salt)
         flags.fragments = zip(flags.fragments, all.dropFirst(files.count)).map { $1.settings.isForProduction ? "" : $0 }
         files = [site.source]
         return site

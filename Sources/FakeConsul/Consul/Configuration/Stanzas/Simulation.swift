@@ -25,6 +25,7 @@ extension AgentConfiguration {
         var keepsTokens = false
         /// True if the copy may be served beyond loopback, and to any `Host` name.
         var allowsRemote = false
+        var salt: SecretSalt = SecretSalt()
         /// The files of `seed_data`, for error messages and resets.
         var seedData: SeedData?
         /// See `ConfigurationReport.withoutEffect`.
@@ -68,6 +69,7 @@ extension AgentConfiguration {
             .string("from", \.source),
             .bool("keep_tokens", \.keepsTokens),
             .bool("allow_remote", \.allowsRemote),
+            .string("salt", \.salt.text),
             .string("record", \.recording),
             .uint("record_limit", \.recordingLimit),
             .bool("record_tokens", \.recordsTokens),

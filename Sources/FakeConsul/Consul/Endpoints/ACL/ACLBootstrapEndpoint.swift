@@ -15,7 +15,9 @@ enum ACLBootstrapEndpoint: Endpoint {
 
             let resetIndex = try view.previousBootstrapIndex()
             let accessor = view.store.acl.newTokenID(&view.random)
-            let secret = try secret.isEmpty ? view.store.acl.newTokenID(&view.random) : validated(secret, view)
+            let salt = view.cluster.random.salt
+            let secret =
+                try secret.isEmpty ? view.store.acl.newTokenID(&view.random, salt: salt) : validated(secret, view)
             let token = ACLToken.management(
                 accessor: accessor,
                 secret: secret,

@@ -211,7 +211,8 @@ extension LeaderView {
             acl: store.acl,
             now: now,
             storesTokens: agent.hasLocalTokens,
-            isPrimary: agent.requests.acl.isPrimary
+            isPrimary: agent.requests.acl.isPrimary,
+            salt: cluster.random.salt
         )
     }
 }

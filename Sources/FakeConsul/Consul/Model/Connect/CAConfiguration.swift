@@ -202,16 +202,16 @@ struct CAProviderSettings: Sendable {
         }
     }
 
-    func newPrivateKey(_ random: inout SeededRandom) throws(CryptoError) -> PrivateKey {
+    func newPrivateKey(_ random: inout SeededRandom, salt: SecretSalt) throws(CryptoError) -> PrivateKey {
         switch privateKeyType.lowercased() {
         case "rsa":
             var stream = random.fork("rsa \(random.next())")
-            return .rsa(RSAPrivateKey.generate(bits: privateKeyBits) { stream.bytes($0) })
+            return .rsa(RSAPrivateKey.generate(bits: privateKeyBits) { salt.salted(stream.bytes($0)) })
         case "ec":
             guard let curve = Curve.allCases.first(where: { $0.bitCount == privateKeyBits }) else {
                 throw CryptoError("error generating ECDSA private key: unknown curve length \(privateKeyBits)")
             }
-            return .ec(curve, scalar: curve.group.privateKey(from: random.bytes(curve.size + 8)))
+            return .ec(curve, scalar: curve.group.privateKey(from: salt.salted(random.bytes(curve.size + 8))))
         default:
             throw CryptoError("unknown private key type requested: \(privateKeyType)")
         }

@@ -6,6 +6,7 @@ struct ACLTokenWriter {
     let now: Instant
     let storesTokens: Bool
     let isPrimary: Bool
+    var salt: SecretSalt = SecretSalt()
 
     /// The bounds of a token's expiration TTL. Consul's default maximum is the longest possible duration.
     static let minTTL = Duration.seconds(60)
@@ -19,7 +20,7 @@ struct ACLTokenWriter {
         try requireWritable(token)
         var token = token
         token.accessorID = try validatedID(token.accessorID, "AccessorID", &random)
-        token.secretID = try validatedID(token.secretID, "SecretID", &random)
+        token.secretID = try validatedID(token.secretID, "SecretID", &random, salt: salt)
         token.createTime = now
         try resolveExpiration(of: &token)
 
@@ -88,10 +89,11 @@ struct ACLTokenWriter {
     private func validatedID(
         _ id: String,
         _ field: String,
-        _ random: inout SeededRandom
+        _ random: inout SeededRandom,
+        salt: SecretSalt = SecretSalt()
     ) throws(ConsulError) -> String {
         if id.isEmpty {
-            return acl.newTokenID(&random)
+            return acl.newTokenID(&random, salt: salt)
         }
 
         if ACLUUID.isReserved(id) {
@@ -205,8 +207,8 @@ extension ConsulError {
 }
 
 extension ACLTables {
-    func newTokenID(_ random: inout SeededRandom) -> String {
-        random.uuid { !isFree(tokenID: $0) }
+    func newTokenID(_ random: inout SeededRandom, salt: SecretSalt = SecretSalt()) -> String {
+        salt.salted(uuid: random.uuid { !isFree(tokenID: salt.salted(uuid: $0)) })
     }
 
     func isFree(tokenID id: String) -> Bool {

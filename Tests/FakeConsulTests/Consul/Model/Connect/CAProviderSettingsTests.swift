@@ -59,7 +59,7 @@ struct CAProviderSettingsTests {
     func newKey_hasTheRequestedType(_ type: String, _ bits: Int) throws {
         var random = SeededRandom(seed: 3)
         let settings = try settings(#"{"PrivateKeyType":"\#(type)","PrivateKeyBits":\#(bits)}"#)
-        let key = try settings.newPrivateKey(&random)
+        let key = try settings.newPrivateKey(&random, salt: SecretSalt())
         guard case .ec(let curve, _) = key else { throw CryptoError("no key of a curve") }
         expectEqual(curve.bitCount, bits)
         try expectEqual(PrivateKey(pem: key.pem), key)
