@@ -18,7 +18,7 @@ extension Subcommand {
             + (words.contains("alerts") ? alertCommands : [])
     }
 
-    // MARK: Files that commands read and write, with errors for the user
+    // MARK: Files that commands read, with errors for the user
 
     static func read(_ file: String) throws(CommandError) -> [UInt8] {
         do throws(IOError) {
@@ -30,14 +30,6 @@ extension Subcommand {
         }
 
         throw CommandError("open \(file): no such file or directory")
-    }
-
-    static func write(_ text: String, to file: String) throws(CommandError) {
-        do throws(IOError) {
-            try Files.replace(file, with: Array(text.utf8), syncs: false, mode: 0o644)
-        } catch {
-            throw CommandError("Failed to write the report: \(error.message)")
-        }
     }
 }
 

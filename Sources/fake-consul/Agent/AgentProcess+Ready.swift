@@ -34,7 +34,7 @@ extension AgentProcess {
         }
 
         do throws(IOError) {
-            try Files.replace(path, with: host.readyFile + [0x0a], syncs: false, mode: 0o644)
+            try OutputKind.readyFile.write(host.readyFile + [0x0a], to: path)
         } catch {
             writeLog(.error, Self.errorMessage(ofReadyFile: error))
             stop(with: 1)
@@ -47,7 +47,7 @@ extension AgentProcess {
         guard !path.isEmpty else { return }
 
         do throws(IOError) {
-            try Files.requireReplaceable(path)
+            try OutputKind.readyFile.requireWritable(path)
         } catch {
             throw FakeConsulError(.startFailed, errorMessage(ofReadyFile: error))
         }
@@ -114,8 +114,8 @@ extension Host {
     }
 
     private var tokenLines: String {
-        guard plan.agents[0].configuration.usesSimulationToken else { return "" }
-        return "==> ACLs are enabled. For full access, set:\nexport CONSUL_HTTP_TOKEN=\(FakeConsul.managementToken)\n"
+        guard let token = plan.agents[0].configuration.createdManagementToken else { return "" }
+        return "==> ACLs are enabled. For full access, set:\nexport CONSUL_HTTP_TOKEN=\(token)\n"
     }
 
     /// The line that shows the `raft_multiplier`. Empty for a single client agent, which holds no elections.

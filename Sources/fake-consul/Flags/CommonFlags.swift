@@ -95,37 +95,3 @@ extension CommandCall {
         }
     }
 }
-
-/// The files of `-report`. Each one's extension determines its format.
-struct ReportFiles<Report> {
-    typealias Format = KeyPath<Report, String>
-
-    private var files: [(path: String, format: Format)] = []
-
-    var isEmpty: Bool { files.isEmpty }
-    var hasHTML: Bool { files.contains { $0.path.hasSuffix(".html") } }
-
-    /// Throws if a file can't be written, so that the error comes before a long run and not after it.
-    init(_ call: CommandCall, json: Format, html: Format? = nil, junit: Format? = nil) throws {
-        let formats: [(ending: String, format: Format?)] = [(".html", html), (".json", json), (".xml", junit)]
-        for path in call.names("report") ?? [] {
-            guard let format = formats.first(where: { path.hasSuffix($0.ending) })?.format else {
-                let endings = formats.filter { $0.format != nil }.map(\.ending)
-                throw CommandError("-report: \(path) must end with \(endings.joined(separator: " or "))")
-            }
-
-            do {
-                try Files.requireReplaceable(path)
-            } catch {
-                throw CommandError("-report: \(error)")
-            }
-            files.append((path, format))
-        }
-    }
-
-    func write(_ report: Report) throws {
-        for (path, format) in files {
-            try Subcommand.write(report[keyPath: format], to: path)
-        }
-    }
-}

@@ -36,6 +36,14 @@ package enum Files {
         return String(cString: resolved)
     }
 
+    /// Returns true if two paths lead to one file, or would do so once it exists.
+    package static func areSame(_ first: String, _ second: String) -> Bool {
+        var (a, b): (stat, stat) = (stat(), stat())
+        guard stat(first, &a) != 0 || stat(second, &b) != 0 else { return (a.st_dev, a.st_ino) == (b.st_dev, b.st_ino) }
+        return first.split(separator: "/").last == second.split(separator: "/").last
+            && realPath(of: directory(of: first)) == realPath(of: directory(of: second))
+    }
+
     /// Returns the path of the parent directory; `.` for a name without a slash.
     package static func directory(of path: String) -> String {
         let end = path.lastIndex { $0 != "/" } ?? path.startIndex
@@ -128,14 +136,17 @@ package enum Files {
 
     /// Replaces a file atomically: after a crash, it has either the old or the new content.
     ///
-    /// - Parameter syncs: true to sync to disk, so that this also holds after a machine crash.
+    /// - Parameters:
+    ///   - syncs: true to sync to disk, so that this also holds after a machine crash.
+    ///   - draft: the path of the temporary file; nil to add `.tmp`.
     package static func replace(
         _ path: String,
         with bytes: [UInt8],
         syncs: Bool,
-        mode: mode_t = 0o600
+        mode: mode_t = 0o600,
+        using draft: String? = nil
     ) throws(IOError) {
-        let temporary = path + ".tmp"
+        let temporary = draft ?? path + ".tmp"
         let descriptor = try open(temporary, O_WRONLY | O_CREAT | O_TRUNC, mode: mode)
         defer { closeDescriptor(descriptor) }
 
@@ -156,12 +167,14 @@ package enum Files {
     }
 
     /// Throws the error that `replace` would throw now, as far as that is known without writing to the file.
-    package static func requireReplaceable(_ path: String) throws(IOError) {
+    package static func requireReplaceable(_ path: String, using temporary: String) throws(IOError) {
         if isDirectory(path) {
             throw IOError("open \(path): \(SystemError(EISDIR).message)")
         }
-        let temporary = path + ".tmp"
-        closeDescriptor(try open(temporary, O_WRONLY | O_CREAT | O_TRUNC))
+        let descriptor = FakeConsulLibC.open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
+        guard descriptor >= 0 else { throw .last("open", path) }
+
+        closeDescriptor(descriptor)
         try remove(temporary)
     }
 

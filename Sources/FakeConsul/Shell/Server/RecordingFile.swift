@@ -9,6 +9,7 @@ package final class RecordingFile {
 
     fileprivate init(_ path: String) throws(IOError) {
         self.path = path
+        try OutputKind.recording.requireOwnFile(at: path)
         try Files.makeDirectories(Files.directory(of: path), mode: 0o755)
         descriptor = try Files.open(path, O_WRONLY | O_CREAT | O_APPEND)
         guard flock(descriptor, LOCK_EX | LOCK_NB) == 0 else {
