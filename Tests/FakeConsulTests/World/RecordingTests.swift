@@ -175,6 +175,22 @@ struct RecordingTests {
         expectEqual(replay.world.cluster.digests, recorded.world.cluster.digests)
     }
 
+    @Test func keysAndWebhooks_areReplaced_andSoAreStoredTokens() throws {
+        let keys = ["pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s=", "c2Vjb25kLWtleS0xMjM0NQ=="]
+        let handler = #"http_handler_config { path = "https://hooks.slack.com/services/T1/B2/SlackPart3" }"#
+        let watch = #"watches = [{ type = "key", key = "a", handler_type = "http", \#(handler) }]"#
+        var plan = WorldPlan(try .development(#"encrypt = "\#(keys[0])"  \#(watch)"#), seed: 1)
+        plan.agents[0].registrations[.data][AgentTokens.fileName] = Array(#"{"agent":"stored-token"}"#.utf8)
+        let recorded = RecordedWorld(plan)
+        for (method, key) in [("POST", keys[1]), ("PUT", keys[1]), ("DELETE", keys[0])] {
+            expectEqual(recorded.send(method, "/v1/operator/keyring", #"{"Key":"\#(key)"}"#)?.status, .ok)
+        }
+
+        let text = String(decoding: recorded.bytes, as: UTF8.self)
+        expectEqual((keys + ["SlackPart3", "stored-token"]).filter { text.contains($0) }, [])
+        expectNil(try replay(recorded.bytes).difference)
+    }
+
     // MARK: Damage
 
     @Test func damagedFiles_areExplained() throws {

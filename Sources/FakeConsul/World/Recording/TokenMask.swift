@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// Replaces the secrets of ACL tokens in a recording or a journal. Each secret always gets the same placeholder.
+/// Replaces tokens and gossip keys in a recording or a journal. Each secret always gets the same placeholder.
 ///
 /// Secrets that the simulation generated from its seed are kept, because a replay generates them again and requests use
 /// them.
@@ -68,6 +68,22 @@ struct TokenMask {
         return placeholder
     }
 
+    /// A text that is no valid key stays, so that a replay rejects it too.
+    private mutating func placeholder(forKey key: String) -> String {
+        guard let size = (try? Base64.standard.decode(key))?.count, [16, 24, 32].contains(size) else { return key }
+
+        let number: [UInt8] = Array(hexadecimal(UInt64(placeholders.count + 1), digits: size).utf8)
+        let placeholder: String = placeholders[key] ?? Base64.standard.encode(number)
+        placeholders[key] = placeholder
+        return placeholder
+    }
+
+    /// Replaces the keys in a keyring's file, or in a request to change the keyring.
+    private mutating func masked(keyring bytes: [UInt8]) -> [UInt8] {
+        guard let document = JSONValue.reading(bytes) else { return bytes }
+        return Array(document.mappingTexts { placeholder(forKey: $1) }.orderedJSON.utf8)
+    }
+
     mutating func masked(_ input: Input) -> Input {
         switch input {
         case .request(let request, let id, let agent):
@@ -105,6 +121,9 @@ struct TokenMask {
         var saved = saved
         for (index, agent) in saved.agents.enumerated() {
             saved.agents[index].record = masked(agent.record)
+            for file in [KeyringFile.lan, .wan] {
+                saved.agents[index].keyrings[file] = agent.keyrings[file].map { masked(keyring: $0) }
+            }
         }
 
         for (index, query) in saved.queries.enumerated() {
@@ -139,9 +158,16 @@ struct TokenMask {
 
     private mutating func masked(_ files: LocalFiles) -> LocalFiles {
         var files = files
+        for name in [KeyringFile.lan, .wan].map(\.rawValue) {
+            files[.serf][name] = files[.serf][name].map { masked(keyring: $0) }
+        }
+
         for folder in LocalFile.Folder.allCases where folder != .serf {
             for (name, content) in files[folder].pairs {
-                files[folder][name] = masked(content)
+                // The fields of this file are named after the kinds of tokens.
+                let tokens = folder == .data && name == AgentTokens.fileName ? JSONValue.reading(content) : nil
+                files[folder][name] =
+                    tokens.map { Array(masked($0, isSecret: true).orderedJSON.utf8) } ?? masked(content)
             }
         }
 
@@ -190,7 +216,8 @@ struct TokenMask {
             if request.declaredLength == request.body.count {
                 request.declaredLength = nil
             }
-            request.body = masked(request.body)
+            let isOfKeyring: Bool = request.rawPath == "/v1/operator/keyring"
+            request.body = isOfKeyring ? masked(keyring: request.body) : masked(request.body)
         }
 
         return request
@@ -219,6 +246,13 @@ struct TokenMask {
         case .object(let members):
             .object(
                 members.map { member in
+                    if member.name == "encrypt", case .string(let key) = member.value {
+                        return (member.name, .string(placeholder(forKey: key)))
+                    }
+                    if member.name == "path", case .string(let url) = member.value, url.contains("://") {
+                        return (member.name, .string(SecretFilter().withStandIns([url]).joined()))
+                    }
+
                     let isSecret = isSecret || namesSecret(member.name, isHeader: isHeader)
                     let holdsHeaders = member.name == "header" || member.name == "Header"
                     return (member.name, masked(member.value, isSecret: isSecret, isHeader: holdsHeaders))
