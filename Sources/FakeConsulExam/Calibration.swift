@@ -17,6 +17,7 @@ final class Calibration: ReplicaObserver {
         var output: [String] = []
         /// The names of the services that the exam has started, because the program looks them up.
         var inventedServices: [String] = []
+        var secrets: SecretFilter = SecretFilter()
     }
 
     private typealias Step = ReplicaSet.Step
@@ -87,6 +88,7 @@ final class Calibration: ReplicaObserver {
         result.usage = gap == nil ? usage : nil
         result.model = model
         result.problem = gap ?? ""
+        result.secrets = testbed.secrets
         finish(result)
     }
 

@@ -59,7 +59,7 @@ package struct Exam: Sendable {
     var durations: ExamDurations { isVirtual ? .virtual : .real }
 
     /// The program's name in reports.
-    package var name: String { command.map(ShellCommand.quoted).joined(separator: " ") }
+    package var name: String { ShellCommand.line(command, hiding: .ofEnvironment) }
 
     /// The default cluster, which has a client agent for each replica.
     package var cluster: Scenario { Scenario("", servers: 3, clients: replicas) {} }

@@ -43,6 +43,7 @@ extension ExamReport: CustomStringConvertible {
             }
             if let cause = finding.cause {
                 lines += [""] + cause.lines.map { "  " + $0 } + ["  Repeat it with: " + cause.command]
+                SecretFilter.note(onStandInsIn: cause.command).map { add($0, after: "  ") }
             }
             lines.append("")
         }
@@ -97,7 +98,12 @@ extension ExamReport: CustomStringConvertible {
         lines.append("")
         add(verdict.description)
         lines += summaryOfBugs.map { ("  " + $0).replacing("\n", with: " ") }
-        return lines.joined(separator: "\n")
+        return hidingSecrets(in: lines.joined(separator: "\n"))
+    }
+
+    /// The IDs stay whole, because the commands and the diagrams need them.
+    func hidingSecrets(in text: String) -> String {
+        secrets.hide(in: text, shortensIDs: false)
     }
 
     private var summaryOfBugs: [String] {
@@ -108,10 +114,10 @@ extension ExamReport: CustomStringConvertible {
     }
 
     /// The report as JSON. A later exam can use it as its baseline.
-    package var json: String { value.compact }
+    package var json: String { secrets.hide(in: value).compact }
 
     /// A self-contained HTML report with a diagram of each test case.
-    package var html: String { HTMLReport.html("exam.html", json: value.compact) }
+    package var html: String { HTMLReport.html("exam.html", json: json) }
 
     /// The report in the JUnit XML format, for CI systems.
     package var junit: String {
@@ -126,8 +132,10 @@ extension ExamReport: CustomStringConvertible {
                 }
             var check = JUnit.Check(
                 testCase.name,
-                verdict(of: testCase),
-                details: (details + [testCase.skipReason].compactMap { $0 }).joined(separator: "\n\n")
+                verdict(of: testCase)?.mappingReason(hidingSecrets),
+                details: hidingSecrets(
+                    in: (details + [testCase.skipReason].compactMap { $0 }).joined(separator: "\n\n")
+                )
             )
             check.duration = testCase.duration
             return check
@@ -136,11 +144,11 @@ extension ExamReport: CustomStringConvertible {
         // CI systems take a suite without a failure or an error for a success.
         let isExplained = verdict.isPass || checks.contains { $0.verdict?.isPass == false }
         return JUnit.xml(
-            "exam of \(program)",
+            "exam of " + hidingSecrets(in: program),
             raftMultipliers: raftMultipliers,
             isOfCopy: isOfCopy,
             allowsInconclusive: allowsInconclusive && !couldNotRun,
-            isExplained ? checks : checks + [JUnit.Check("exam", verdict)]
+            isExplained ? checks : checks + [JUnit.Check("exam", verdict.mappingReason(hidingSecrets))]
         )
     }
 

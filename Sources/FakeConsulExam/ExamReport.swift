@@ -174,6 +174,8 @@ package struct ExamReport: Sendable {
 
     /// The program, as on a command line.
     let program: String
+    /// The secrets that no format may show.
+    var secrets: SecretFilter = .ofEnvironment
     var calibration = Calibration.Result(problem: interruption)
     package internal(set) var testCases: [Entry] = []
     var duration = Duration.zero

@@ -26,6 +26,7 @@ final class ExamRun: ReplicaObserver {
         /// True if the recovery has ended before a rule could decide.
         let isUndecided: Bool
         var record = RunRecord()
+        var secrets: SecretFilter = SecretFilter()
 
         var violatedRules: Set<ClientRule> { Set(outcome.violations.map(\.rule)) }
 
@@ -648,7 +649,8 @@ final class ExamRun: ReplicaObserver {
             measurements: measurements,
             states: states,
             isUndecided: isUndecided,
-            record: runRecord
+            record: runRecord,
+            secrets: testbed.secrets
         )
     }
 

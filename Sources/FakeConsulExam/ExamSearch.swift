@@ -9,6 +9,8 @@ package final class ExamSearch: Sendable {
     package struct Output: Sendable {
         /// The command line that runs the schedule in `FAKE_CONSUL_SCHEDULE`.
         package var command = ""
+        /// The secrets of the user's command line.
+        package var secrets: SecretFilter = SecretFilter()
         /// Gets the number of completed runs, and the run that is in progress.
         package var progress: @Sendable (Int, String) -> Void = { _, _ in }
         /// Gets a line for each finding, when it is confirmed.
@@ -60,6 +62,7 @@ package final class ExamSearch: Sendable {
         self.driver = driver
         self.output = output
         state = Locked(State(report: ExamReport(program: exam.name)))
+        state { $0.report.secrets.add(output.secrets) }
     }
 
     /// Blocks until the exam has ended.
@@ -69,7 +72,10 @@ package final class ExamSearch: Sendable {
         let start = ContinuousClock.now
         try work(jobs: 1) { [self] _ in
             let calibration = try calibrate()
-            state { $0.report.calibration = calibration }
+            state { state in
+                state.report.calibration = calibration
+                state.report.secrets.add(calibration.secrets)
+            }
         }
 
         let calibration = state { $0.report.calibration }
@@ -78,7 +84,7 @@ package final class ExamSearch: Sendable {
             if let gap = calibration.model.gap {
                 let advice = calibration.model.notShown.map { "Not shown in the state: " + $0 }
                 let result = "The exam can't pass, and only goes on to look for bugs, because " + gap
-                output.notify((advice + [result]).joined(separator: "\n"))
+                show((advice + [result]).joined(separator: "\n"))
             }
 
             let plan = TestCase.Planner(usage: usage, model: calibration.model)
@@ -334,11 +340,12 @@ package final class ExamSearch: Sendable {
             result = try job.perform(request, fromStart: true)
         }
 
+        state { [result] in $0.report.secrets.add(result.secrets) }
         notify(of: result.outcome.violations, in: request.name)
         if let gap = result.outcome.gaps.first,
             state({ $0.notifiedGaps.count < Self.maxNotes && $0.notifiedGaps.insert(gap).inserted })
         {
-            output.notify("The exam can't pass, because a run of \(request.name) is inconclusive: \(gap)")
+            show("The exam can't pass, because a run of \(request.name) is inconclusive: \(gap)")
         }
         state { state in
             state.report.testCases[position].add(result, of: settings.schedule, repeatedBy: output.command)
@@ -350,6 +357,14 @@ package final class ExamSearch: Sendable {
 
     // MARK: Findings
 
+    private func show(_ note: String) {
+        output.notify(hidingSecrets(in: note))
+    }
+
+    private func hidingSecrets(in text: String) -> String {
+        state { $0.report }.hidingSecrets(in: text)
+    }
+
     /// A run and its repetition can take minutes, so the user learns of a violation before they have ended.
     private func notify(of violations: [RuleFinding], in name: String) {
         for violation in violations {
@@ -360,7 +375,7 @@ package final class ExamSearch: Sendable {
                 return true
             }
             if isNew {
-                output.notify("Not confirmed yet: \(violation.rule.name) (\(name)): \(violation.message)")
+                show("Not confirmed yet: \(violation.rule.name) (\(name)): \(violation.message)")
             }
         }
     }
@@ -382,7 +397,8 @@ package final class ExamSearch: Sendable {
         for finding in all where isConfirmed(finding) && known.insert(finding.violation.rule).inserted {
             let position = position(ofRun: finding.run)
             let name = state { $0.report.testCases[position].name }
-            output.announce("FAIL: \(finding.violation.rule.name) (\(name)): \(finding.violation.message)")
+            let line = "FAIL: \(finding.violation.rule.name) (\(name)): \(finding.violation.message)"
+            output.announce(hidingSecrets(in: line))
         }
     }
 

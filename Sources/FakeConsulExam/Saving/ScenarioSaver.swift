@@ -89,7 +89,7 @@ package struct ScenarioSaver: Sendable {
                 try check(run, of: draft, planner)
                 let path = try write(planner.writer.text(of: draft), as: planner.writer.title)
                 let words = ["fake-consul", "scenario", "run", path] + destination.flags
-                return .saved(path: path, command: words.map(ShellCommand.quoted).joined(separator: " "))
+                return .saved(path: path, command: ShellCommand.line(words, hiding: .ofEnvironment))
             } catch {
                 reasons.append((error as? IOError)?.message ?? "\(error)")
             }

@@ -57,7 +57,7 @@ struct ScenarioWriter {
     }
 
     func text(of draft: ScenarioDraft) -> String {
-        let flags = destination.flags.map(ShellCommand.quoted).joined(separator: " ")
+        let flags = ShellCommand.line(destination.flags, hiding: .ofEnvironment)
         let summary = "A regression test for the bug '\(bug.rule.name)', from the exam's test case \(bug.testCases[0])."
         var fields: Members = [("summary", .string(summary + (flags.isEmpty ? "" : " Run it with " + flags)))]
         if let directory = destination.relativePath(to: ".") {

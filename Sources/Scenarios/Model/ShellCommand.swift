@@ -66,6 +66,11 @@ package enum ShellCommand {
         return "'" + parts.joined(separator: #"'\''"#) + "'"
     }
 
+    /// Returns a command line for a report, with stand-ins for its secrets.
+    package static func line(_ words: [String], hiding secrets: SecretFilter) -> String {
+        secrets.withStandIns(words).map(quoted).joined(separator: " ")
+    }
+
     /// Describes an exit, with the last lines of the output.
     static func summary(status: Int32, output: String) -> String {
         let lines = output.split(whereSeparator: \.isNewline).suffix(3).joined(separator: " / ")

@@ -84,7 +84,7 @@ extension OutageTest {
     }
 
     /// Each job with its targets.
-    package var scrapeTargets: [String] { rows.first?.shown.record.alerts?.targets ?? [] }
+    package var scrapeTargets: [String] { (rows.first?.shown.record.alerts?.targets ?? []).map(hidingSecrets) }
 
     /// The doubts about the scraped targets, and about a monitor's calls and files. Those about rules are in notes.
     package var warnings: [String] {
@@ -95,6 +95,12 @@ extension OutageTest {
         return (rows.flatMap { $0.shown.record.alerts?.assumptions ?? [] } + ofPrograms + ofFiles).unique.filter(
             isRelevant
         )
+        .map(hidingSecrets)
+    }
+
+    /// A credential is only known to the runs in which the monitor has sent it.
+    private func hidingSecrets(in text: String) -> String {
+        rows.reduce(text) { $1.shown.hidingSecrets(in: $0) }
     }
 
     /// Returns false for the remark that nothing has called a receiver, if other runs have calls.
@@ -210,7 +216,7 @@ extension OutageTest {
         let pages = (run.record.pages[0] ?? []).prefix(100).map { page -> JSONValue in
             [
                 "after": .seconds(page.at - run.record.startedAt - run.outageStart),
-                "name": .string(page.name),
+                "name": .string(run.hidingSecrets(in: page.name)),
                 "receiver": page.receiver.map(JSONValue.string) ?? .null,
             ]
         }

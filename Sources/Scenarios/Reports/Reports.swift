@@ -97,6 +97,21 @@ package enum JUnit {
     }
 }
 
+extension Verdict {
+    /// Returns the same verdict with another text.
+    package func mappingReason(_ transform: (String) -> String) -> Verdict {
+        switch self {
+        case .passed(var evidence):
+            evidence.summary = transform(evidence.summary)
+            return .passed(evidence)
+        case .failed(let reason):
+            return .failed(transform(reason))
+        case .inconclusive(let reason):
+            return .inconclusive(transform(reason))
+        }
+    }
+}
+
 extension ScenarioRun {
     /// The report as JSON.
     public var json: String { value.compact }
@@ -122,11 +137,12 @@ extension ScenarioRun {
             checks.removeAll { !$0.verdict.isPass && !$0.verdict.isFailure }
         }
         // Each failure must count once.
-        if problem?.kind == .notConverged || checks.allSatisfy(\.verdict.isPass) {
+        let hasNotConverged = problem?.kind.isFailure == true
+        if hasNotConverged || checks.allSatisfy(\.verdict.isPass) {
             checks.append(
                 Check(
                     name: "the scenario",
-                    verdict: problem?.kind == .notConverged ? .failed(failures.last ?? "") : verdict
+                    verdict: hasNotConverged ? .failed(failures.last ?? "") : verdict
                 )
             )
         }
@@ -135,29 +151,10 @@ extension ScenarioRun {
             raftMultipliers: [raftMultiplier],
             isOfCopy: !scenario.copyOf.isEmpty,
             allowsInconclusive: allowsInconclusive && !isAborted,
-            checks.map { JUnit.Check(hidingSecrets(in: $0.name), hidingSecrets(of: $0.verdict), details: details) }
+            checks.map {
+                JUnit.Check(hidingSecrets(in: $0.name), $0.verdict.mappingReason(hidingSecrets), details: details)
+            }
         )
-    }
-
-    private func hidingSecrets(of verdict: Verdict) -> Verdict {
-        switch verdict {
-        case .passed(var evidence):
-            evidence.summary = hidingSecrets(in: evidence.summary)
-            return .passed(evidence)
-        case .failed(let reason):
-            return .failed(hidingSecrets(in: reason))
-        case .inconclusive(let reason):
-            return .inconclusive(hidingSecrets(in: reason))
-        }
-    }
-
-    private func hidingSecrets(of value: JSONValue) -> JSONValue {
-        switch value {
-        case .string(let text): .string(hidingSecrets(in: text))
-        case .array(let elements): .array(elements.map(hidingSecrets(of:)))
-        case .object(let members): .object(members.map { ($0.name, hidingSecrets(of: $0.value)) })
-        default: value
-        }
     }
 
     private var value: JSONValue {
@@ -196,9 +193,13 @@ extension ScenarioRun {
             members.append(("healed_at", .seconds(healedAt)))
         }
 
-        // These must identify the run, and reproduce it.
+        // These have stand-ins for their secrets, because they must identify the run, and reproduce it.
         let exact = ["scenario", "command"]
-        return .object(members.map { exact.contains($0.name) ? $0 : ($0.name, hidingSecrets(of: $0.value)) })
+        return .object(
+            members.map { name, value in
+                (name, exact.contains(name) ? value : value.mappingTexts { hidingSecrets(in: $1) })
+            }
+        )
     }
 
     private func agent(_ number: Int) -> JSONValue {

@@ -5,13 +5,20 @@ import FakeConsul
 extension ScenarioComparison {
     private var titles: [String] { columns.map(\.title) }
 
+    /// The rows with stand-ins for the values that are secret.
+    private var shownRows: [(values: [String], runs: [RunMetrics])] {
+        let fields: [String] = rows.flatMap { zip(names, $0.values).map { $0 + "=" + $1 } }
+        let values: [String] = SecretFilter.ofEnvironment.withStandIns(fields).map { $0.cut(at: "=")?.1 ?? $0 }
+        return rows.enumerated().map { (Array(values.dropFirst($0 * names.count).prefix(names.count)), $1.runs) }
+    }
+
     /// The `raft_multiplier` of the runs, such as `raft_multiplier 5`.
     package var timing: String { ScenarioRun.timing(rows.flatMap { $0.runs.compactMap(\.raftMultiplier) }) }
 
     /// The results as a table, with a line for each combination of values.
     package var table: [[String]] {
         [names + titles + [""]]
-            + rows.map { values, runs in
+            + shownRows.map { values, runs in
                 let cells = titles.indices.map { number in
                     let (median, worst) = Self.summarize(runs, number)
                     return runs.count == 1 ? text(median, number) : "\(text(median, number)) (\(text(worst, number)))"
@@ -55,7 +62,7 @@ extension ScenarioComparison {
 
     /// The results in the JUnit XML format, with a test case for each combination.
     package var junit: String {
-        let checks = rows.map { values, runs in
+        let checks = shownRows.map { values, runs in
             JUnit.Check(zip(names, values).map { "\($0)=\($1)" }.joined(separator: " "), Self.verdict(of: runs))
         }
         return JUnit.xml(title, raftMultipliers: [], allowsInconclusive: allowsInconclusive, checks)
@@ -64,7 +71,7 @@ extension ScenarioComparison {
     /// The results as JSON. Ratios are in percent, and times in milliseconds. `cut_off` lists the columns whose numbers
     /// are only lower bounds.
     package var json: String {
-        let rows = rows.map { values, runs -> JSONValue in
+        let rows = shownRows.map { values, runs -> JSONValue in
             let summaries = titles.indices.map { Self.summarize(runs, $0) }
             let numbers = { (numbers: [Measurement]) in
                 JSONValue.object(zip(titles, numbers).map { ($0, .number($1.value.short)) })

@@ -37,7 +37,9 @@ extension ScenarioRun: CustomStringConvertible {
         lines += warnings.map { "  Warning: " + $0 }
         lines = [summary] + lines.map(hidingSecrets)
         if verdict.isFailure {
-            lines.append("  Reproduce it with: " + (scenario.source.reproduction ?? command))
+            let reproduction = scenario.source.reproduction ?? command
+            lines.append("  Reproduce it with: " + reproduction)
+            lines += SecretFilter.note(onStandInsIn: reproduction).map { ["  " + $0] } ?? []
         }
         return lines.joined(separator: "\n")
     }
@@ -167,21 +169,25 @@ extension ScenarioRun: CustomStringConvertible {
 
     package var title: String {
         let source = scenario.source
-        return ([source.name.isEmpty ? "Scenario" : source.name] + source.variedFields).joined(separator: " ")
+        let fields = record.secrets.withStandIns(source.variedFields)
+        return ([source.name.isEmpty ? "Scenario" : source.name] + fields).joined(separator: " ")
     }
 
     package var command: String {
         let name = scenario.source.name.isEmpty ? "FILE" : scenario.source.name
-        let rest = scenario.command?.arguments.map { " -- " + $0.map(ShellCommand.quoted).joined(separator: " ") } ?? ""
-        let source = scenario.copyOf.isEmpty ? "" : " -from " + ShellCommand.quoted(scenario.copyOf)
-        let mode = code?.hasProgramsInRealTime == true && scenario.command == nil ? ["-real-time"] : []
-        let varied = scenario.source.variedFields.flatMap { ["-vary", $0] }
-        let flags = (scenario.source.flags + varied + mode).map { " " + ShellCommand.quoted($0) }.joined()
+        var words: [String] = scenario.source.arguments ?? ["scenario", "run", name]
+        words += scenario.copyOf.isEmpty ? [] : ["-from", scenario.copyOf]
+        words += scenario.source.flags + scenario.source.variedFields.flatMap { ["-vary", $0] }
+        words += code?.hasProgramsInRealTime == true && scenario.command == nil ? ["-real-time"] : []
+        words += ["-seed", String(seed)]
+        words += scenario.command?.arguments.map { ["--"] + $0 } ?? []
         let schedule = record.hasChosenFaults ? record.faults.schedule.assignment + " " : ""
-        let subcommand = (scenario.source.arguments ?? ["scenario", "run", name]).map(ShellCommand.quoted).joined(
-            separator: " "
-        )
-        return schedule + "fake-consul \(subcommand)\(source)\(flags) -seed \(seed)\(rest)"
+        return schedule + "fake-consul " + ShellCommand.line(words, hiding: record.secrets)
+    }
+
+    /// Returns the file of a scenario that is derived from this run's, with stand-ins for the secrets.
+    package func text(of derived: Scenario) -> String {
+        record.secrets.withStandIns([derived.text]).joined()
     }
 
     private struct Event {

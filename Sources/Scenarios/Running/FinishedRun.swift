@@ -5,9 +5,10 @@ import FakeConsul
 /// Everything that a run has recorded, before its expectations are judged. Times count from the scenario's start.
 package struct FinishedRun: Sendable {
     /// The reasons why a run ends early.
-    enum ProblemKind: Sendable {
-        /// The cluster did not converge after all faults were healed, or a job did not finish.
-        case notConverged
+    enum ProblemKind: Sendable, Equatable {
+        /// The cluster did not converge after all faults were healed.
+        case notConverged(ConvergenceProblem.Kind)
+        case unfinishedJob
         /// A step could not be executed, or the scenario is too large.
         case aborted
     }
@@ -115,8 +116,11 @@ package struct FinishedRun: Sendable {
         exposure = testbed.journal.exposure
         traceHash = testbed.state.traceHash
 
-        var secrets = run.recorder?.secrets ?? SecretFilter()
+        var secrets = testbed.secrets
         secrets.addAll(of: run.scenario)
+        for receiver in run.receivers {
+            secrets.add(receiver.secrets)
+        }
         self.secrets = secrets
 
         for case (let index, let expected?) in resolved.expectations.enumerated() {
@@ -147,12 +151,12 @@ package struct FinishedRun: Sendable {
     }
 }
 
-extension SecretFilter {
-    /// Adds the tokens that a scenario names.
-    mutating func addAll(of scenario: Scenario) {
-        addAll(in: scenario.json)
-        for case (_, .request(let line, _, _, _), _) in scenario.actions {
-            add(QueryParameters.parse(line.cut(at: "?")?.1 ?? "")["token"] ?? "")
+extension FinishedRun.ProblemKind {
+    /// False if the run has ended before it could show anything.
+    var isFailure: Bool {
+        switch self {
+        case .notConverged, .unfinishedJob: true
+        default: false
         }
     }
 }

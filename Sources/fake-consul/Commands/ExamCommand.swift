@@ -63,14 +63,14 @@ private enum ExamRunner {
     private static var reproduction: String? { Environment["FAKE_CONSUL_SCHEDULE"] }
 
     /// Returns the command line without the flags that select runs. In real time, -jobs 1 gives it the usual ports.
-    private static func commandLine(of exam: Exam, _ call: CommandCall, on cluster: ClusterOptions) -> String {
+    private static func commandLine(of exam: Exam, _ call: CommandCall, on cluster: ClusterOptions) -> [String] {
         let own = [
             "setup", "state", "traffic", "claim", "warm-up", "replicas", "token-rules", "value", "limit",
             "disable-rule",
         ]
         let mode = (exam.isVirtual ? [] : ["-real-time"]) + (exam.isVirtual || exam.jobs == 1 ? ["-jobs", "1"] : [])
         let flags = mode + cluster.arguments + own.flatMap { flag in call.list(flag).flatMap { ["-" + flag, $0] } }
-        return (["fake-consul", "exam"] + flags.map(ShellCommand.quoted) + ["--", exam.name]).joined(separator: " ")
+        return ["fake-consul", "exam"] + flags + ["--"] + exam.command
     }
 
     private static func read(_ file: String) throws -> String {
@@ -219,8 +219,9 @@ private enum ExamRunner {
             throw CommandError("-save: cannot write to the folder \(GoQuote.quote(folder))")
         }
 
-        // Production files and copies can hold secrets, so a scenario only refers to them.
-        let usesFiles = ["config-file", "config-dir", "from"].contains { call.values[$0] != nil }
+        // A scenario gets committed, so it only refers to production files, copies and flags with secrets.
+        let hasSecrets: Bool = SecretFilter.ofEnvironment.withStandIns(options.arguments) != options.arguments
+        let usesFiles = hasSecrets || ["config-file", "config-dir", "from"].contains { call.values[$0] != nil }
         return ScenarioSaver.Destination(
             folder: folder,
             cluster: try options.applied(to: Scenario("") {}),
@@ -269,7 +270,11 @@ private enum ExamRunner {
         let total = Environment["FAKE_CONSUL_TIME"] == nil ? named + (exam.searchSeeds?.count ?? 0) : nil
         return try ProgressReporter.show(Progress(total: total, unit: "run", concurrency: exam.jobs)) { reporter in
             var output = ExamSearch.Output()
-            output.command = commandLine(of: exam, call, on: options)
+            let words = commandLine(of: exam, call, on: options)
+            output.secrets = .ofEnvironment
+            output.secrets.addAll(in: options.settings)
+            output.secrets.addAll(inWords: words)
+            output.command = ShellCommand.line(words, hiding: output.secrets)
             output.saver = saver
             output.announce = reporter.print
             output.notify = reporter.print

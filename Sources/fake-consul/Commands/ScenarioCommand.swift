@@ -229,7 +229,9 @@ struct ScenarioCommand: Sendable {
         let smallest = try ProgressReporter.show(Progress(total: nil, unit: "attempt")) { reporter in
             try runtime.handlingSignals { scenario.minimized(from: run, with: runner, progress: reporter.record) }
         }
-        Terminal.print(String(smallest.text.dropLast()))
+        let text = run.text(of: smallest)
+        Terminal.print(String(text.dropLast()))
+        SecretFilter.note(onStandInsIn: text).map(Terminal.printError)
         if isatty(STDOUT_FILENO) == 1 {
             Terminal.printError("\nTo save it: \(run.command) -shrink > shrunk.hcl")
         }

@@ -438,20 +438,6 @@ package final class TimelineRecorder {
     }
 }
 
-extension SecretFilter {
-    mutating func addAll(of configuration: AgentConfiguration) {
-        add(configuration.acl.tokens.initialManagement)
-        addAll(in: ConfigurationRecord(configuration).settings)
-    }
-
-    /// Adds the values of all fields that hold tokens.
-    package mutating func addAll(in document: JSONValue) {
-        for secret in TokenMask.secrets(in: document) {
-            add(secret)
-        }
-    }
-}
-
 extension World {
     /// Starts a new timeline, whose times count from now.
     ///

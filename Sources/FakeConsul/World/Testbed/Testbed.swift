@@ -112,13 +112,18 @@ package class Testbed {
         }
     }
 
-    /// Returns a text as the timeline would show it.
-    package func hidingSecrets(in text: String) -> String {
+    /// The secrets of the configuration and, if there is a timeline, those of all requests so far.
+    package var secrets: SecretFilter {
         var secrets = driver.world.timeline?.secrets ?? SecretFilter()
         if driver.world.timeline == nil, let configuration = cluster.agents.first?.configuration {
             secrets.addAll(of: configuration)
         }
-        return secrets.hide(in: text)
+        return secrets
+    }
+
+    /// Returns a text as the timeline would show it.
+    package func hidingSecrets(in text: String) -> String {
+        secrets.hide(in: text)
     }
 
     /// Removes the starts of the simulated instances so far from the timeline.

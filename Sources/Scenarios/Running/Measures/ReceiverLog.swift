@@ -14,6 +14,8 @@ final class ReceiverLog {
     /// The times of the calls that it has rejected, and that reported a problem.
     private(set) var rejections: [Instant] = []
     private(set) var events: [(at: Instant, text: String)] = []
+    /// The credentials that its callers have sent.
+    private(set) var secrets: SecretFilter = SecretFilter()
 
     private let conditions: [Condition]
     private let fields: [FieldMatcher]
@@ -73,6 +75,8 @@ final class ReceiverLog {
         wasReached = true
         let response = crashCount > 0 ? .text("the receiver is down", .serviceUnavailable) : receiver.response
         let text = Self.text(of: request)
+        let body = JSONValue.reading(request.body)
+        secrets.addAll(in: request, body: body, to: receiver.host)
         guard isCounting else {
             setupCalls.formUnion(setupCalls.count < Self.maxEvents ? [text.hashValue] : [])
             return response
@@ -84,7 +88,6 @@ final class ReceiverLog {
             events.append((time, "\(name) \(verb) " + line + (text.dropFirst(300).isEmpty ? "" : "...")))
         }
 
-        let body = JSONValue.reading(request.body)
         var call = Page(request, body: body, to: name, at: time)
         call.repeatsSetup = setupCalls.contains(text.hashValue)
         guard crashCount == 0 else {
