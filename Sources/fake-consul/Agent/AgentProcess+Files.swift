@@ -5,6 +5,15 @@ import FakeConsulLibC
 
 /// Manages the files of a running agent: its PID file, the watched configuration files, and the server metadata.
 extension AgentProcess {
+    /// Throws if the PID file would replace another file, which the agent's exit would then remove.
+    static func checkPIDFile(of configuration: AgentConfiguration) throws(FakeConsulError) {
+        do throws(IOError) {
+            try OutputKind.pidFile.requireOwnFile(at: configuration.identity.pidFile)
+        } catch {
+            throw FakeConsulError(.startFailed, "Could not open pid file: \(error.message)")
+        }
+    }
+
     /// Writes the PID file and starts watching the configuration files (`auto_reload_config`).
     func startFileHandling() throws(IOError) {
         let path = configuration.identity.pidFile

@@ -43,6 +43,7 @@ final class AgentProcess {
         reload: @escaping () throws -> AgentConfiguration
     ) throws(FakeConsulError) {
         try Self.checkReadyFile(of: configuration)
+        try Self.checkPIDFile(of: configuration)
         try FakeConsul.checkMemory(for: configuration)
         self.configuration = configuration
         self.reload = reload

@@ -2,7 +2,7 @@
 
 import FakeConsul
 
-/// The expected length of a Raft log. It is the log's first record, and is overwritten after each write. Without it, a log
+/// The expected length of a Raft log. It is the first record, and is overwritten after each write. Without it, a log
 /// that has lost its end would look like a shorter one.
 struct LogExtent: Equatable {
     /// The byte offsets of the last write. Only that write can be torn.

@@ -13,7 +13,8 @@ struct OutputFileTests {
     private static let files = [
         "a.json":
             #"{"servers": 1, "duration": "1s", "step": [{"put": "a"}], "expect": [{"always": "leader elected"}]}"#,
-        "b.hcl": "servers = 1", "package.json": "{}", "index.html": "<html>", "pom.xml": "<project>",
+        "b.hcl": "servers = 1", "package.json": "{}", "index.html": "<html>",
+        "pytest.xml": "<testsuites>\n<testsuite name=\"pytest\" time=\"1\">",
         "r.json.tmp": "mine",
     ]
 
@@ -38,8 +39,9 @@ struct OutputFileTests {
         ("scenario run -record b.hcl a.json", "b.hcl exists, and is not a recording"),
         ("scenario run a.json -report package.json", "is not a JSON report"),
         ("scenario run a.json -report index.html", "is not an HTML report"),
-        ("scenario run a.json -report pom.xml", "is not a JUnit report"),
+        ("scenario run a.json -report pytest.xml", "is not a JUnit report"),
         ("run -sim-record b.hcl -- true", "is not a recording"),
+        ("run -pid-file b.hcl -- true", "is not a PID file"),
         ("run -sim-ready-file package.json -- true", "is not a ready file"),
     ])
     func output_isRefused_whenItWouldReplaceAnotherFile(line: String, message: String) async throws {

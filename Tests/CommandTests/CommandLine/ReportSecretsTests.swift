@@ -13,7 +13,9 @@ struct ReportSecretsTests {
 
     private static let key = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s="
     private static let token = "5a3f09c1-1111-2222-3333-444444444444"
-    private static let secrets = [key, token, "agent-s3cret", "R0UT1NGKEY", "SlackPart3", "from-the-environment"]
+    private static let secrets = [
+        key, token, "agent-s3cret", "R0UT1NGKEY", "SlackPart3", "Unknown0Webhook1", "from-the-environment",
+    ]
     private static let settings =
         #"encrypt = "\#(key)"  acl { enabled = true  tokens { initial_management = "\#(token)"  agent = "agent-s3cret" } }"#
 
@@ -34,7 +36,7 @@ struct ReportSecretsTests {
             config {
               watches = [{
                 type = "key"  key = "note"  handler_type = "http"
-                http_handler_config { path = "https://hooks.slack.com/services/T1/B2/SlackPart3" }
+                http_handler_config { path = "https://hooks.slack.com/services/T1/B2/SlackPart3?x=Unknown0Webhook1" }
               }]
             }
             step { at = "5s"  put = "note"  value = "from-the-environment \(Self.key) agent-s3cret" }

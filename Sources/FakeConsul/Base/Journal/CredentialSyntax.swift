@@ -10,7 +10,8 @@ package struct CredentialSyntax {
     private static let nameEndings: [String] = [
         "token", "secret", "secretid", "secretkey", "password", "passwd", "authorization", "credentials",
         "encrypt", "encryptkey", "encryptionkey", "gossipkey", "initialmanagement", "agentrecovery",
-        "apikey", "routingkey", "servicekey", "integrationkey", "userkey", "accesskey", "privatekey",
+        "apikey", "routingkey", "servicekey", "integrationkey", "userkey", "accesskey", "privatekey", "httpauth",
+        "basicauth",
     ]
     /// Any other name that ends with `key` may be that of a KV key, unless it names a pager.
     private static let pagers: [String] = ["pager", "opsgenie", "victorops", "oncall", "pushover"]
@@ -40,7 +41,10 @@ package struct CredentialSyntax {
     package static func namesCredential(_ name: String) -> Bool {
         let letters: [UInt8] = name.utf8.filter(\.isASCIILetter).map(\.lowercasedASCII)
         let plain: String = String(decoding: letters, as: UTF8.self)
-        guard !nameEndings.contains(where: plain.hasSuffix) else { return true }
+        let isAbbreviated: Bool = ["_pass", "_pwd"].contains(where: name.lowercased().hasSuffix)
+        guard !isAbbreviated, !nameEndings.contains(where: plain.hasSuffix), !name.contains("tokens.") else {
+            return true
+        }
         // Microsoft's webhooks are signed with the parameter `sig`.
         return plain == "sig"
             || plain.hasSuffix("key") && (plain.hasPrefix("pd") || pagers.contains { plain.contains($0) })
@@ -68,6 +72,8 @@ package struct CredentialSyntax {
                 let end: Int = end(from: position) { !$0.isWordByte && $0 != UInt8(ascii: "-") }
                 if isSpace(at: end), Self.namesCredential(text(of: position..<end)) {
                     found += value(after: end, mayBeProse: bytes[end] != 0)
+                } else if isSpace(at: end), ["-u", "--user"].contains(text(of: position..<end)) {
+                    found += password(ofUserAt: end + 1)
                 }
             case UInt8(ascii: "/"):
                 found += webhookSegments(withSlashAt: position)
@@ -92,7 +98,7 @@ package struct CredentialSyntax {
         }
 
         var start: Int = end
-        while start > 0, bytes[start - 1].isWordByte || bytes[start - 1] == UInt8(ascii: "-") {
+        while start > 0, bytes[start - 1].isWordByte || "-.".utf8.contains(bytes[start - 1]) {
             start -= 1
         }
         return start..<end
@@ -111,7 +117,13 @@ package struct CredentialSyntax {
         let scheme: [UInt8]? = Self.schemes.first { bytes[start...].starts(with: $0) }
         start += scheme?.count ?? 0
         let delimiters: String = quotes.isEmpty ? " &,;)]}`<" : "<"
-        var end: Int = end(from: start) { $0 < 0x20 || isQuoting($0) || delimiters.utf8.contains($0) }
+        let isEnd = { (byte: UInt8) in byte < 0x20 || isQuoting(byte) || delimiters.utf8.contains(byte) }
+        var end: Int = end(from: start, where: isEnd)
+        // Unless the opening quote is escaped too, a backslash escapes a character of the value.
+        let allowsEscapes: Bool = quotes == [UInt8(ascii: "\"")] && !bytes[opening..<start].contains(UInt8(ascii: "\\"))
+        while allowsEscapes, end + 1 < bytes.count, bytes[end] == UInt8(ascii: "\\"), bytes[end + 1] >= 0x20 {
+            end = self.end(from: end + 2, where: isEnd)
+        }
         while end > start, ".:".utf8.contains(bytes[end - 1]) {
             end -= 1
         }
@@ -122,6 +134,13 @@ package struct CredentialSyntax {
         let isLikeWord: Bool =
             end - start < Self.minLengthInProse || !bytes[start..<end].contains(where: \.isASCIIDigit)
         return mayBeProse && quotes.isEmpty && scheme == nil && isLikeWord ? [] : [start..<end]
+    }
+
+    /// Reads `USER:PASSWORD`, as curl takes it. The same form with numbers is a user and a group.
+    private func password(ofUserAt start: Int) -> [Range<Int>] {
+        let word: ArraySlice<UInt8> = bytes[start..<end(from: start) { $0 <= 0x20 }]
+        let password: ArraySlice<UInt8> = word.drop { $0 != UInt8(ascii: ":") }.dropFirst().prefix { !isQuoting($0) }
+        return password.allSatisfy(\.isASCIIDigit) || "$/<".utf8.contains(password.first ?? 0) ? [] : [password.indices]
     }
 
     private func password(inAuthorityAt start: Int) -> [Range<Int>] {

@@ -162,7 +162,7 @@ package struct SecretFilter: Sendable {
     }
 
     private static func isPublic(_ text: String) -> Bool {
-        ["", "anonymous", "true", "false"].contains(text)
+        ["", "anonymous", "true", "false", "0", "1"].contains(text)
             || [uuidStandIn, textStandIn, keyStandIn].contains(where: text.hasPrefix)
     }
 }

@@ -14,6 +14,7 @@ extension Environment {
         let words = name.split { !$0.isLetter }
         // Traefik writes the name of its provider as one word.
         let isOfConsul = words.contains("CONSUL") || words.contains("CONSULCATALOG")
-        return isOfConsul && !name.hasPrefix("FAKE_CONSUL_") && words.contains(where: wordsOfConnection.contains)
+        let isOfConnection: Bool = words.last == "AGENT" || words.contains(where: wordsOfConnection.contains)
+        return isOfConsul && isOfConnection && !name.hasPrefix("FAKE_CONSUL_")
     }
 }

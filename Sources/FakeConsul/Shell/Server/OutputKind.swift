@@ -7,6 +7,7 @@ import FakeConsulLibC
 package enum OutputKind: String, Sendable {
     case recording = "a recording"
     case readyFile = "a ready file"
+    case pidFile = "a PID file"
     case htmlReport = "an HTML report"
     case jsonReport = "a JSON report"
     case junitReport = "a JUnit report"
@@ -17,8 +18,8 @@ package enum OutputKind: String, Sendable {
         guard stat(path, &status) == 0, status.st_mode & S_IFMT != S_IFDIR else { return }
 
         let isRegular: Bool = status.st_mode & S_IFMT == S_IFREG
-        // A recording is written in place, so it leaves a device or a pipe as it is.
-        guard isRegular ? status.st_size > 0 : self != .recording else { return }
+        // These are written in place, which leaves a device or a pipe as it is.
+        guard isRegular ? status.st_size > 0 : self != .recording && self != .pidFile else { return }
         if isRegular, try matches(fileAt: path) {
             return
         }
@@ -56,7 +57,16 @@ package enum OutputKind: String, Sendable {
             let marker: String = "<noscript>This report requires JavaScript.</noscript>"
             return String(decoding: bytes.prefix(1 << 16), as: UTF8.self).contains(marker)
         case .junitReport:
-            return String(decoding: bytes.prefix(1 << 10), as: UTF8.self).contains("<testsuite")
+            // Other tools have further attributes, such as a time.
+            let lines = String(decoding: bytes.prefix(1 << 16), as: UTF8.self).split(separator: "\n")
+            let parts = lines.first { $0.hasPrefix("<testsuite ") }?.split(
+                separator: "\"",
+                omittingEmptySubsequences: false
+            )
+            let markup: [Substring] = (parts ?? []).enumerated().filter { $0.offset % 2 == 0 }.map(\.element)
+            return markup.joined() == "<testsuite name= tests= failures= errors= skipped=>"
+        case .pidFile:
+            return bytes.allSatisfy { $0.isASCIIDigit || $0 == UInt8(ascii: "\n") }
         case .jsonReport:
             let report: JSONValue? = JSONValue.reading(bytes).map { $0.elements.first ?? $0 }
             return report?["verdict"] != nil && report?["reason"] != nil || report == .array([])

@@ -21,10 +21,20 @@ extension SecretFilter {
     mutating func addAll(in call: Request, body: JSONValue?, to host: String?) {
         let headers: [String] = call.headers.fields.map { "\($0.name.name)=\(GoQuote.quote($0.value))" }
         addAll(inWords: [(host ?? "") + call.target] + headers)
-        if let body {
-            addAll(in: body)
-        } else {
-            addAll(inText: String(decoding: call.body, as: UTF8.self))
+
+        // Most services identify a webhook by a long random part of its URL.
+        for part in call.target.split(whereSeparator: "/?&=".contains)
+        where part.count >= Self.minLengthOfWebhookKey && part.contains(where: \.isNumber) {
+            add(String(part))
         }
+
+        if let body {
+            return addAll(in: body)
+        }
+
+        // This gives each field of a multipart form the syntax of an assignment.
+        addAll(inText: String(decoding: call.body, as: UTF8.self).replacing("\"\r\n\r\n", with: "="))
     }
+
+    private static let minLengthOfWebhookKey: Int = 16
 }

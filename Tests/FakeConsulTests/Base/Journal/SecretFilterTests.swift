@@ -31,6 +31,10 @@ struct SecretFilterTests {
         ("https://api.telegram.org/bot12:AB/sendMessage", "https://api.telegram.org/bot<hidden>/sendMessage"),
         ("smtp://me:pw@mail:25/", "smtp://me:<hidden>@mail:25/"),
         ("consul kv get -token s3cret-one key", "consul kv get -token <hidden> key"),
+        ("-vary acl.tokens.agent=abc", "-vary acl.tokens.agent=<hidden>"),
+        ("DB_PASS=a CONSUL_HTTP_AUTH=b:c PWD=/d", "DB_PASS=<hidden> CONSUL_HTTP_AUTH=<hidden> PWD=/d"),
+        ("curl -u api:abc && run -u 1000:1000", "curl -u api:<hidden> && run -u 1000:1000"),
+        (#"token = "a\"b" c"#, #"token = "<hidden>" c"#),
         ("ACL token: not found", "ACL token: not found"),
         (#"TOKEN=$TOKEN token= token="" x"#, #"TOKEN=$TOKEN token= token="" x"#),
         ("value of token = green", "value of token = green"),
@@ -64,7 +68,8 @@ struct SecretFilterTests {
     @Test func anyText_isRead_withoutACrash() {
         var random = SeededRandom(seed: 1)
         let parts = [
-            "token", "tokens", "=", ":", "://", "\"", "\\", " ", "-", "{", "[", "@", "/", "Bearer ", "hc-ping.com/",
+            "token", "tokens", "-u ", "=", ":", "://", "\"", "\\", " ", "-", "{", "[", "@", "/", "Bearer ",
+            "hc-ping.com/",
             ".",
         ]
         for _ in 0..<2_000 {
