@@ -168,7 +168,7 @@ struct AgentProcessClusterTests {
             errorMessage = error.description
         }
 
-        expectEqual(errorMessage, "Failed to write the ready file: open \(path).tmp: no such file or directory")
+        expectEqual(errorMessage, "Failed to write the ready file: open \(path): no such file or directory")
         // Nothing was started.
         try expect(Files.names(in: folder.path).isEmpty)
     }
