@@ -9,7 +9,7 @@ import Testing
 /// Agents that all restart during a partition forget the other side.
 struct SplitPoolTests {
     @Test(arguments: [false, true])
-    func pool_staysSplitUntilAJoin_unlessFaultsAreRandom(isRandom: Bool) throws {
+    func pool_becomesWholeAgain_whetherOrNotFaultsAreRandom(isRandom: Bool) throws {
         let world = try TestWorld(servers: 3, clients: 1)
         let faults = [
             Injection(.partition([["s2", "s3"]]), lifetime: .seconds(20)),
@@ -25,10 +25,6 @@ struct SplitPoolTests {
         }
 
         world.advance(by: .seconds(120))
-        expectEqual(world.put("a", "1", at: "c1"), isRandom)
-
-        expectEqual(world.send("PUT", "/v1/agent/join/\(world["s2"].identity.address)", at: "s1")?.status, 200)
-        world.advance(by: .seconds(60))
         expect(world.put("a", "1", at: "c1"))
     }
 }
