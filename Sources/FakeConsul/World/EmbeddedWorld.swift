@@ -149,6 +149,11 @@ final class EmbeddedWorld: WorldDriver {
                     self?.perform(.respond(pending.id, $1 ?? .badGateway))
                 }
                 return
+            case .task(.settle(_, let response)):
+                // Whoever drives this world decides when its time passes.
+                return perform(.respond(pending.id, response))
+            case .task(let task):
+                return ControlTaskRun(task, on: self) { [weak self] in self?.perform(.respond(pending.id, $0)) }.start()
             }
 
             complete(pending, with: .success(()))
@@ -183,6 +188,28 @@ final class EmbeddedWorld: WorldDriver {
         requests.dropQuestions()
         plan.indexBeforeReset = world.lastIndex
         world = World(plan, now: now)
+    }
+}
+
+extension EmbeddedWorld: ControlDriver {
+    var clockRate: Double? {
+        get { rate }
+        set { rate = newValue }
+    }
+
+    var canAdvanceClock: Bool { !world.cluster.faults.isPartOfRun }
+
+    func advanceClock(
+        by duration: Duration,
+        _ heartbeats: Heartbeats,
+        completion: @escaping (Result<Void, FakeConsulError>) -> Void
+    ) -> () -> Void {
+        completion(Result { () throws(FakeConsulError) in try advanceClock(to: now + duration, heartbeats) })
+        return {}
+    }
+
+    func taskDidAct() {
+        performEffects()
     }
 }
 

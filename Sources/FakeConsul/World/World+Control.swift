@@ -62,10 +62,15 @@ extension World {
             }
 
             defer { cluster.settle() }
+            internalRequestsBeforeOperation = lastInternalRequest
             let result = try execute(operation)
             beforeEvents(result)
             if let request {
-                cluster.effects.append(.respond(request, SimAPI.response(to: operation, result)))
+                let response = SimAPI.response(to: operation, result)
+                let task = settling(after: operation).map { ControlCommand.task(.settle($0, response)) }
+                cluster.effects.append(
+                    task.map { .control(request, $0) { _ in response } } ?? .respond(request, response)
+                )
             }
             return result
         } catch {
@@ -85,11 +90,11 @@ extension World {
             result.faults = [try inject(injection, playing: schedule)]
         case .undo(let id):
             if let fault = cluster.faults[id], !fault.isPart {
-                result.faults = [notingLackOfClient(in: cluster.state(of: fault))]
+                result.faults = [withEvidence(cluster.state(of: fault))]
                 end(id)
             }
         case .heal:
-            result.faults = cluster.faultStates.map(notingLackOfClient)
+            result.faults = cluster.faultStates.map(withEvidence)
             for state in result.faults {
                 keepFinalCounts(of: state)
             }
@@ -181,7 +186,11 @@ extension World {
         let state: FaultState
         switch injection.fault {
         case .fail(let failure, let agent):
+            let indexes = cluster.datacenterNames.map {
+                cluster.servers(of: $0).compactMap(\.server?.lastApplied).max()
+            }
             try startFailure(failure, at: agent.map(number(ofAgent:)), as: &fault)
+            awaitSymptom(of: failure, id, after: indexes.compactMap { $0 }.min() ?? 0)
             state = cluster.register(fault)
         case .wire(let rule):
             try addRule(rule, as: &fault)
@@ -252,58 +261,6 @@ extension World {
         }
         if case .fail(let failure, _) = fault.fault {
             endFailure(failure, sending: fault.undoRequests)
-        }
-    }
-
-    /// Returns a fault's state. An ended fault only has a state if it can still be inconclusive.
-    func faultState(_ id: FaultID) -> FaultState? {
-        if let fault = cluster.faults[id] {
-            return fault.isPart ? nil : notingLackOfClient(in: cluster.state(of: fault))
-        }
-
-        // A request can show the effect of a fault after that has ended.
-        guard var state = endedFaults.last(where: { $0.id == id }) else { return nil }
-        cluster.addExposure(to: &state)
-        return notingLackOfClient(in: state)
-    }
-
-    /// True if no client has sent a request, and no closed port can have hidden one. A run in virtual time has its own
-    /// rules for evidence.
-    private var lacksClient: Bool {
-        let journal = cluster.journal
-        guard journal.exposure.total.requests == 0, !journal.hasAllRefusals else { return false }
-
-        // Applications only talk to servers if the cluster has no client agents.
-        let usesServers = cluster.agents[cluster.defaultAgent].identity.isServer
-        return journal.coverage.everClosed.allSatisfy {
-            !usesServers && cluster.agents.indices.contains($0) && cluster.agents[$0].identity.isServer
-        }
-    }
-
-    private func notingLackOfClient(in state: FaultState) -> FaultState {
-        var state = state
-        state.lacksClient = lacksClient
-        return state
-    }
-
-    /// Returns the complaints about the required faults, and stops requiring them.
-    func takeFaultEvidence() -> (gaps: [String], warnings: [String]) {
-        defer { requiredFaults = [] }
-        let states = requiredFaults.sorted().compactMap(faultState)
-        return (
-            states.compactMap { $0.verdict }.filter { !$0.isPass }.map { $0.reason }, states.compactMap { $0.warning }
-        )
-    }
-
-    /// Must be called before the fault's parts end, because they hold the counts.
-    private func keepFinalCounts(of state: FaultState) {
-        guard state.needsEvidence || lacksClient && !state.id.hasOwner,
-            !endedFaults.contains(where: { $0.id == state.id })
-        else { return }
-
-        endedFaults.append(state)
-        if endedFaults.count > FaultTable.maxActiveFaults {
-            endedFaults.removeFirst()
         }
     }
 

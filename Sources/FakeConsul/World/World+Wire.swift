@@ -20,7 +20,9 @@ struct Wire {
 
 /// A request that matched a rule. It is kept until the client has its response.
 struct WireInterception {
-    enum Phase {
+    enum Phase: Equatable {
+        /// The rule with this serial keeps the request from Consul for now.
+        case held(by: UInt64)
         /// Consul is working on the request.
         case dispatched
         /// The request never gets a response.
@@ -103,7 +105,14 @@ extension World {
         for id in affected.keys.inOrder {
             guard let interception = wire.interceptions[id] else { continue }
 
-            if case .hang = entry.plan.handling {
+            if case .held(let holder) = interception.phase {
+                if holder == serial {
+                    endHold(of: id)
+                } else if entry.plan.isHang {
+                    removeInterception(id)
+                    cluster.effects.append(.hangUp(id, .reset, Response()))
+                }
+            } else if entry.plan.isHang {
                 wire.interceptions[id] = nil
                 _ = cluster.requests.clientHungUp(id)
                 cluster.effects.append(.hangUp(id, .reset, Response()))
@@ -203,7 +212,7 @@ extension World {
 
     /// Ends a rule in diagrams after its last request, unless it still holds requests that only undoing it releases.
     private func recordIfExhausted(_ match: WireRuleTable.Match) {
-        if case .hang = match.plan.handling {
+        if match.plan.isHang || match.plan.hold != nil {
             return
         }
 
@@ -215,7 +224,41 @@ extension World {
     }
 
     func intercept(_ request: Request, id: RequestID, at agent: Int, with matches: [WireRuleTable.Match], isNew: Bool) {
-        begin(makeInterception(of: request, id: id, at: agent, with: matches), id, isNew: isNew)
+        let interception = makeInterception(of: request, id: id, at: agent, with: matches)
+        if !isNew || !hold(interception, id, after: 0) {
+            begin(interception, id, isNew: isNew)
+        }
+    }
+
+    /// Lets the next active rule with the action `hold` keep a request from Consul. Returns false if there is none.
+    ///
+    /// - Parameter serial: the rule that has held the request so far; zero for none.
+    private func hold(_ original: WireInterception, _ id: RequestID, after serial: UInt64) -> Bool {
+        let holder = original.matches.first { match in
+            match.plan.hold != nil && match.serial > serial
+                && cluster.faults.rules.entries.contains { $0.serial == match.serial }
+        }
+        guard let holder else { return false }
+
+        var interception = original
+        interception.phase = .held(by: holder.serial)
+        interception.timer = holder.plan.hold?.limit.map { limit in
+            cluster.schedule(after: limit, owner: self) { $0.endHold(of: id) }
+        }
+        wire.interceptions[id] = interception
+        cluster.faults.rules.countHeld(1, by: holder.serial)
+        return true
+    }
+
+    private func endHold(of id: RequestID) {
+        guard var interception = wire.interceptions[id], case .held(let serial) = interception.phase else { return }
+
+        removeInterception(id)
+        interception.timer = nil
+        interception.phase = interception.plan.isHang ? .hanging : .dispatched
+        if !hold(interception, id, after: serial) {
+            begin(interception, id, isNew: true)
+        }
     }
 
     /// Records that rules apply to a request, in place of any earlier ones. There must be at least one.
@@ -280,6 +323,7 @@ extension World {
         }
 
         if interception.phase == .hanging {
+            recordSymptom(of: interception)
             wire.interceptions[id] = interception
             if !withdraw(), isNew {
                 dispatch(interception.request, id: id, at: interception.agent)
@@ -326,11 +370,8 @@ extension World {
         if interception.phase == .hanging {
             _ = cluster.requests.clientHungUp(id)
         }
-        if let timer = interception.timer {
-            cluster.machines.cancel(timer)
-        }
 
-        wire.interceptions[id] = nil
+        removeInterception(id)
         return false
     }
 }

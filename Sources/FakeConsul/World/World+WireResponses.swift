@@ -32,8 +32,13 @@ extension World {
     }
 
     func removeInterception(_ id: RequestID) {
-        if let timer = wire.interceptions.removeValue(forKey: id)?.timer {
+        guard let interception = wire.interceptions.removeValue(forKey: id) else { return }
+
+        if let timer = interception.timer {
             cluster.machines.cancel(timer)
+        }
+        if case .held(let serial) = interception.phase {
+            cluster.faults.rules.countHeld(-1, by: serial)
         }
     }
 
@@ -58,6 +63,10 @@ extension World {
         }
 
         WireRewrite.apply(interception.plan.rewrites, to: &rewritten, for: interception.request)
+        if interception.isVisible(in: rewritten, insteadOf: response) {
+            recordSymptom(of: interception)
+        }
+
         let response = rewritten
         let delay = interception.plan.delays.reduce(Duration.zero) { $0 + $1.sample(from: &wireRandom) }
         guard delay > .zero else { return deliver(response, of: interception, id) }
@@ -167,10 +176,24 @@ extension World {
         }
 
         cluster.journal.recordWake(id, .rule, now: cluster.now)
+        recordSymptom(of: interception)
         switch action {
         case .respond(let substitute): respond(with: response(substitute, to: interception), to: interception, id)
         case .early: dispatch(interception.request.withoutBlocking, id: id, at: interception.agent)
         }
+    }
+}
+
+extension WireInterception {
+    /// Returns true if the client can tell that rules have applied. An action such as `empty_list` spares some responses.
+    fileprivate func isVisible(in response: Response, insteadOf original: Response) -> Bool {
+        let plan = plan
+        guard substitute == nil, !request.hidesData, plan.delays.isEmpty, plan.drip == nil || response.body.isEmpty,
+            case .complete = plan.deliveryMode
+        else { return true }
+
+        return response.status != original.status || response.body != original.body
+            || !response.headers.fields.elementsEqual(original.headers.fields) { $0.value == $1.value }
     }
 }
 

@@ -13,6 +13,8 @@ package final class World {
     var gossipFlap: GossipFlap?
     /// The serial of the last request that the simulation itself sent to an agent.
     var lastInternalRequest: UInt64 = 0
+    /// The same serial before the latest control operation.
+    var internalRequestsBeforeOperation: UInt64 = 0
     /// The agents that have asked the shell to stop them.
     private(set) var stoppedAgents: Set<Int> = []
     /// The agents whose listeners are closed by a rule.
@@ -21,6 +23,7 @@ package final class World {
     var endedFaults: [FaultState] = []
     /// The faults that a Swift test has injected, and that must affect a request before the test ends.
     var requiredFaults: Set<FaultID> = []
+    var test = TestScope()
     /// The requests of application processes that are in flight, with the names of these.
     var applicationRequests: [RequestID: String] = [:]
     /// The writes of test helpers that are in flight.

@@ -21,6 +21,10 @@ public struct FailureMode: Hashable, Sendable {
     let servers: [FailureStep]?
     let clients: [FailureStep]?
     let datacenters: [FailureStep]?
+    /// The evidence that a test needs if the steps aren't just wire rules; nil if their counts are enough.
+    let symptom: FailureSymptom?
+    /// False if a client sees nothing of it while it only watches the health of a service, with blocking queries.
+    package let reachesHealthWatch: Bool
 
     /// All known failures.
     public static let all: [FailureMode] = {
@@ -47,6 +51,8 @@ public struct FailureMode: Hashable, Sendable {
         servers = steps("servers")
         clients = steps("clients")
         datacenters = steps("datacenters")
+        symptom = FailureSymptom(rawValue: json.text("symptom"))
+        reachesHealthWatch = json["reaches_health_watch"]?.text != "false"
     }
 
     private static func known(_ name: String) -> FailureMode {

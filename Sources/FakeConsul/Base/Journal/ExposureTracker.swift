@@ -38,6 +38,7 @@ final class ExposureTracker {
     }
 
     private(set) var total = Exposure()
+    let symptoms = SymptomTracker()
     /// The latest time at which a fault began to affect a request. Once random faults have done so, only they count.
     private(set) var lastAffectedAt: Instant?
     /// The agents and service instances that the code under test has used.
@@ -102,6 +103,7 @@ final class ExposureTracker {
     }
 
     func faultEnded(_ id: FaultID, now: Instant) {
+        symptoms.faultEnded(id, now: now)
         let isSchedule = !id.hasOwner && counters[id.path[0]]?.isSchedule == true
         if !id.hasOwner {
             counters[id.path[0]]?.startedByEnd = total.requests
@@ -138,7 +140,16 @@ final class ExposureTracker {
         }
     }
 
+    /// Looks for the symptoms of named failures in a request that has ended.
+    func findSymptoms(in record: JournalRecord) {
+        if symptoms.isAwaitingAny {
+            let lastIndex = lastResponses[record.endpoint]?.index ?? 0
+            symptoms.requestEnded(record, lastIndex: lastIndex, lostSessions: total.lostSessions)
+        }
+    }
+
     func requestEnded(_ record: inout JournalRecord) {
+        findSymptoms(in: record)
         total.ended += 1
         let hasSucceeded = record.hasSucceeded
         if hasSucceeded {

@@ -11,6 +11,8 @@ final class Journal {
     private var base: UInt64 = 1
     /// The record numbers of the requests that are in flight.
     private var open: [RequestID: UInt64] = [:]
+    /// The requests in flight whose records were cleared or evicted. They can still show the symptom of a failure.
+    private var unlisted: [UInt64: JournalRecord] = [:]
     /// The record that the next request takes over, during `continuing`.
     private(set) var continued: JournalRecord?
     private var lastToken: (secret: String, fingerprint: TokenFingerprint) = ("", .none)
@@ -286,10 +288,17 @@ final class Journal {
         } else {
             let oldest = position(of: total)
             coverage.recordEviction(ofRequestAt: records[oldest].at, isOwn: records[oldest].isOwn)
+            keepIfOpen(records[oldest])
             records[oldest] = record
         }
 
         open[id] = total
+    }
+
+    private func keepIfOpen(_ record: JournalRecord) {
+        if record.isUnderTest, record.endedAt == nil, unlisted.count < Self.defaultCapacity {
+            unlisted[record.number] = record
+        }
     }
 
     private func reportStart(of record: JournalRecord, _ id: RequestID, isSimulated: Bool) {
@@ -316,6 +325,7 @@ final class Journal {
                 record.missingPermission = record.rule.isEmpty ? record.missingPermission : nil
             }
 
+            record.reportsNoLeader = exposure.symptoms.isAwaitingAny && response.headers[.consulKnownLeader] == "false"
             record.responseIndex = response.headers[.consulIndex].flatMap { UInt64($0) } ?? 0
             if record.wakeReason == .none, record.requestIndex > 0, record.responseIndex > record.requestIndex {
                 record.wakeReason = .index
@@ -494,10 +504,11 @@ final class Journal {
         details?.willClear()
         coverage.clear()
         skippedTime.clear()
+        openRecords.forEach(keepIfOpen)
         records = []
         failures = [:]
         base = total + 1
-        open = [:]
+        open = open.filter { unlisted[$0.value] != nil }
     }
 
     private func position(of number: UInt64) -> Int {
@@ -510,8 +521,11 @@ final class Journal {
         }
     }
 
-    /// Does nothing if the record has been evicted.
     private func update(_ number: UInt64, _ change: (inout JournalRecord) -> Void) {
+        if !unlisted.isEmpty, var record = unlisted.removeValue(forKey: number) {
+            change(&record)
+            return record.endedAt == nil ? keepIfOpen(record) : exposure.findSymptoms(in: record)
+        }
         guard number >= base else { return }
 
         let position = position(of: number)

@@ -51,6 +51,8 @@ struct JournalRecord {
     var isTruncated = false
     /// True if a write got `false`, as after a lost CAS.
     var isDeclined = false
+    /// True if the response has said that its server knows no leader. Only set while a failure awaits its symptom.
+    var reportsNoLeader = false
     /// The start of an error message.
     var message = ""
     /// The ID of the wire rule that applied; empty if none did.

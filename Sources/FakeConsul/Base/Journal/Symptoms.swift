@@ -73,7 +73,7 @@ extension FailureMode {
 
 extension JournalRecord {
     /// A healthy cluster responds within a few milliseconds.
-    private static let minDelay = Duration.milliseconds(50)
+    static let minDelay = Duration.milliseconds(50)
 
     /// True if the request was served. Unlike a missing key, an unknown path or session has no index.
     var hasSucceeded: Bool {

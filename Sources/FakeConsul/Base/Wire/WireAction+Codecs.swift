@@ -50,6 +50,18 @@ extension WireAction: CodecRepresentable {
             }
         },
         Codec(
+            "hold",
+            "Holds the request before Consul executes it, until the rule ends",
+            Field.optional(.duration("at_most", in: delays, "The time after which the request continues anyway.")),
+            make: { .hold(atMost: $0) }
+        ) {
+            if case .hold(let limit) = $0 {
+                .some(limit)
+            } else {
+                nil
+            }
+        },
+        Codec(
             "drip",
             "Sends the body slowly",
             .integer("bytes", in: 1...1 << 20, "The number of bytes per chunk."),

@@ -4,8 +4,11 @@
 ///
 /// A rule may combine several actions if they do not conflict, such as a delay and an error.
 public enum WireAction: Hashable, Sendable {
-    /// Delays the response by a random time.
+    /// Delays the response by a random time. Consul executes the request at once.
     case delay(WireDelay)
+    /// Holds the request before Consul executes it, until the rule ends or some virtual time has passed. Another write
+    /// can come first meanwhile. If the client hangs up, the request is never executed.
+    case hold(atMost: Duration? = nil)
     /// Sends the body slowly, a number of bytes at a time.
     case drip(bytes: Int, every: Duration)
 

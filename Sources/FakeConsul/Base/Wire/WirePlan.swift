@@ -28,8 +28,15 @@ struct WirePlan {
         case garbage(bytes: Int)
     }
 
+    /// A wait before the other actions, and before Consul gets the request.
+    struct Hold {
+        /// Nil to wait until the rule ends.
+        let limit: Duration?
+    }
+
     typealias Rewrite = @Sendable (inout Response, Request) -> Void
 
+    private(set) var hold: Hold?
     private(set) var handling = Handling.consul
     private(set) var interrupt: (after: Duration, what: Interrupt)?
     private(set) var delays: [WireDelay] = []
@@ -95,6 +102,12 @@ struct WirePlan {
             break
         }
 
+        if hold != nil, rule.includesInFlight {
+            throw FakeConsulError(
+                "cannot be combined with hold: Consul already has the requests in flight",
+                field: "includes_in_flight"
+            )
+        }
         if case .refuse = handling, !rule.matchesOnlyByAgent {
             throw FakeConsulError(
                 "only works with match.agent: a refused connection sends no request",
@@ -107,6 +120,10 @@ struct WirePlan {
     var isFinal: Bool {
         guard case .consul = handling, case .complete = deliveryMode else { return true }
         return false
+    }
+
+    var isHang: Bool {
+        if case .hang = handling { true } else { false }
     }
 
     /// Returns the plan for a request to which an earlier rule, which is not final, has applied too.
@@ -128,6 +145,9 @@ struct WirePlan {
         case .delay(let new):
             guard delays.isEmpty else { return false }
             delays = [new]
+        case .hold(let limit):
+            guard hold == nil else { return false }
+            hold = Hold(limit: limit)
         case .drip(let bytes, let every):
             guard drip == nil, case .complete = deliveryMode else { return false }
             drip = (bytes, every)

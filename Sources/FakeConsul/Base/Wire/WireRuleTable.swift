@@ -12,6 +12,8 @@ struct WireRuleTable {
         fileprivate(set) var applied = 0
         /// The same number without test helpers' requests, and without those that the actions leave alone.
         fileprivate(set) var affected = 0
+        /// The number of requests that the rule holds now.
+        fileprivate(set) var held = 0
         /// The name of the latest earlier rule that has taken a request which this one matches.
         fileprivate(set) var shadowedBy: String?
         fileprivate var random: SeededRandom
@@ -62,6 +64,12 @@ struct WireRuleTable {
 
     mutating func remove(serial: UInt64) -> Entry? {
         entries.firstIndex { $0.serial == serial }.map { entries.remove(at: $0) }
+    }
+
+    mutating func countHeld(_ change: Int, by serial: UInt64) {
+        if let index = entries.firstIndex(where: { $0.serial == serial }) {
+            entries[index].held += change
+        }
     }
 
     /// Returns true if a rule closes the port of an agent, or of a service instance.

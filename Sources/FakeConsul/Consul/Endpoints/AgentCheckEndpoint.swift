@@ -12,6 +12,10 @@ enum AgentCheckEndpoint: Endpoint {
         Route("/v1/agent/check/update/", (.put, update)),
     ]
 
+    /// A parameter for the updates of test helpers. With `true`, the check keeps the status, whatever its probes, its
+    /// heartbeats and its TTL say. With `false`, these decide again.
+    static let pinParameter = "sim-pin"
+
     /// Lists the checks. Consul binds the filter to the first check, so without checks any selector is accepted.
     @Sendable static func checks(_ call: Call) throws(ConsulError) -> Operation {
         call.declare(.readRegistrations)
@@ -102,11 +106,14 @@ enum AgentCheckEndpoint: Endpoint {
         try call.rejectNamespaces()
         let id = call.tailText
         let isFromHelper = call.request.isFromHelper
+        let pins = isFromHelper ? call.query[pinParameter].map { $0 == "true" } : nil
         return .changingLocal(as: call.token) { (view, authorizer) throws(ConsulError) in
             try view.agent.local.state.vet(updatingCheck: id, by: authorizer)
             return .update { (local, now) throws(ConsulError) in
-                if isFromHelper {
-                    try local.force(check: id, status: status, output: output, at: now)
+                if pins == false {
+                    local.unpin(check: id, at: now)
+                } else if isFromHelper {
+                    try local.force(check: id, status: status, output: output, pinsTTL: pins == true, at: now)
                 } else {
                     try local.updateTTL(check: id, status: status, output: output, at: now)
                 }

@@ -122,13 +122,32 @@ extension LocalAgent {
     }
 
     /// Sets any kind of check for a test, and syncs its output at once. Only a TTL check can change by itself again.
-    mutating func force(check id: String, status: HealthStatus, output: String, at now: Instant) throws(ConsulError) {
-        if runners[id, .ttl] == nil {
-            state.pin(check: id, status: status, output: output, at: now)
-        } else {
+    ///
+    /// - Parameter pinsTTL: true if a TTL check must ignore its heartbeats and its TTL too.
+    mutating func force(
+        check id: String,
+        status: HealthStatus,
+        output: String,
+        pinsTTL: Bool = false,
+        at now: Instant
+    ) throws(ConsulError) {
+        let isTTL = runners[id, .ttl] != nil
+        state.checks[id]?.isPinned = false
+        if isTTL {
             try updateTTL(check: id, status: status, output: output, at: now)
         }
+        if !isTTL || pinsTTL {
+            state.pin(check: id, status: status, output: output, at: now)
+        }
         state.deferredSyncDue(check: id)
+    }
+
+    /// Lets the next probe or heartbeat set a check's status again. A TTL starts anew.
+    mutating func unpin(check id: String, at now: Instant) {
+        guard state.checks[id]?.isPinned == true else { return }
+
+        state.checks[id]?.isPinned = false
+        renew(check: id, at: now)
     }
 
     // MARK: Running

@@ -19,6 +19,9 @@ final class LockstepRun {
     private var events: [JSONValue] = []
     /// True from a read of the cluster's state until its next change.
     private var isWatched = false
+    /// The control API's responses that the client has yet to fetch, by their tickets.
+    private var controlResponses: [Int: Response] = [:]
+    private var ticketCount = 0
     private let rulesOption: String
 
     private var cluster: Cluster { driver.world.cluster }
@@ -351,27 +354,45 @@ final class LockstepRun {
         return ["duration": Int(time.nanoseconds)]
     }
 
-    /// Handles a request to the control API, unless it would move the clock or wait.
+    /// Handles a request to the control API, unless it would move the clock.
+    ///
+    /// A request that needs some virtual time gets status 202 and a ticket, with which the client polls for its response.
     func control(_ fields: inout StrictObject) throws(FakeConsulError) -> JSONMembers {
         let method = try fields.requiredText("method")
         let target = try fields.requiredText("target")
         let body = fields.take("body").map { Array($0.orderedJSON.utf8) } ?? []
         try fields.finish()
 
+        if target.hasPrefix(Self.ticketPath), let ticket = Int(target.dropFirst(Self.ticketPath.count)),
+            (0..<ticketCount).contains(ticket)
+        {
+            return controlResponse(for: ticket)
+        }
         guard let request = Request(method: method, target: target, headers: [], body: body),
             Self.controlPaths.contains(where: request.rawPath.hasPrefix)
         else {
             throw fields.error("target", "must be a valid request to " + Self.controlPaths.joined(separator: ", "))
         }
 
-        var response = Response.badGateway
-        driver.send(request, to: nil) { response = $1 ?? response }
+        let ticket = ticketCount
+        ticketCount += 1
+        driver.send(request, to: nil) { [weak self] in self?.controlResponses[ticket] = $1 ?? .badGateway }
         isWatched = isWatched || request.method == .get
+        return controlResponse(for: ticket)
+    }
+
+    private func controlResponse(for ticket: Int) -> JSONMembers {
+        guard let response = controlResponses.removeValue(forKey: ticket) else {
+            return ["status": 202, "body": #"{"ticket":\#(ticket)}"#]
+        }
         return ["status": response.status.code, "body": String(decoding: response.body, as: UTF8.self)]
     }
 
+    private static let ticketPath = "/sim/v1/tickets/"
     private static let controlPaths = [
-        "cluster", "elections", "failures", "faults", "instances", "journal", "schedules", "tokens", "trace",
+        "cluster", "elections", "failures", "faults", "health", "instances", "journal", "locks", "schedules",
+        "services",
+        "sessions", "test/check", "tokens", "trace",
     ].map { "/sim/v1/" + $0 }
 
     /// Returns the data that a datacenter has committed.

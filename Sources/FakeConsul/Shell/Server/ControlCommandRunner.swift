@@ -13,6 +13,10 @@ final class ControlCommandRunner {
     private var advances: [RequestID: Int] = [:]
     /// The requests that were forwarded to agents, keyed by the original control API request.
     private var forwarded: [RequestID: RequestID] = [:]
+    /// The running tasks by their numbers, and the numbers of those that requests wait for.
+    private var tasks: [Int: ControlTaskRun] = [:]
+    private var taskNumbers: [RequestID: Int] = [:]
+    private var lastTaskNumber = 0
     /// True while a scenario or a recording is being played.
     private var isPlaying = false
 
@@ -33,8 +37,37 @@ final class ControlCommandRunner {
         }
     }
 
-    /// Cancels a client's sleep, advance, forwarded request or stream. Returns false for any other ID.
+    /// Starts a task, and returns its number.
+    func start(_ task: ControlTask, on host: Host, completion: @escaping (Response) -> Void) -> Int {
+        lastTaskNumber += 1
+        let number = lastTaskNumber
+        let run = ControlTaskRun(task, on: host) { [weak self] response in
+            self?.tasks[number] = nil
+            completion(response)
+        }
+
+        tasks[number] = run
+        run.start()
+        return number
+    }
+
+    func cancel(task number: Int) {
+        tasks.removeValue(forKey: number)?.cancel()
+    }
+
+    /// Ends the tasks with an error, because their world ends.
+    func abortTasks() {
+        for number in tasks.keys.sorted() {
+            tasks[number]?.abort("the simulation was reset or stopped")
+        }
+    }
+
+    /// Cancels a client's sleep, advance, task, forwarded request or stream. Returns false for any other ID.
     func cancel(_ id: RequestID, on host: Host) -> Bool {
+        if let number = taskNumbers.removeValue(forKey: id) {
+            cancel(task: number)
+            return true
+        }
         if let sleep = sleeps.removeValue(forKey: id) {
             host.clock.cancel(sleep)
             return true
@@ -49,6 +82,13 @@ final class ControlCommandRunner {
         }
 
         return streams.close(id)
+    }
+
+    /// Ends the clients' sleeps and advances with an error, because their deadlines belong to an earlier world.
+    func abortWaits(on host: Host) {
+        for id in (Array(sleeps.keys) + advances.keys).inOrder where cancel(id, on: host) {
+            host.respond(id, .text("the simulation was reset", .conflict))
+        }
     }
 
     /// Executes a command and responds to it. For an advance or a sleep, the response is sent once the clock has
@@ -78,6 +118,12 @@ final class ControlCommandRunner {
             complete(.success(()))
         case .reset:
             complete(Result { () throws(FakeConsulError) in try host.reset() })
+        case .task(let task):
+            let number = start(task, on: host) { [weak host] response in
+                host?.control.taskNumbers[id] = nil
+                host?.respond(id, response)
+            }
+            taskNumbers[id] = tasks[number] == nil ? nil : number
         case .export(let target):
             ExporterScrape.run(target, on: host) { [weak host] in host?.respond(id, $0) }
             // Wakes the host to complete the scrape's requests. With a paused clock, nothing else does.
@@ -134,12 +180,7 @@ final class ControlCommandRunner {
             return host.respond(id, .badGateway)
         }
 
-        var request = request
-        if request.body.count > host.world.api.bodyLimit(path: request.path, at: host.world.cluster.agents[agent]) {
-            request.body = []
-            request.bodyError = .tooLong
-        }
-
+        let request = host.world.limitingBody(of: request, at: agent)
         var hasResponded = false
         let sent = host.send(request, to: agent, onChunk: nil) { [weak host] _, response in
             hasResponded = true

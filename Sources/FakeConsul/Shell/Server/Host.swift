@@ -167,8 +167,8 @@ package final class Host {
         return sum
     }
 
-    /// Recreates the world from its plan and deletes all stored data. Only the time and the indexes continue,
-    /// because running clients rely on them.
+    /// Recreates the world from its plan and deletes all stored data. The indexes continue, because running clients
+    /// rely on them.
     ///
     /// - Throws: `FakeConsulError`, before any change, if the seed data has become invalid.
     func reset() throws(FakeConsulError) {
@@ -180,10 +180,25 @@ package final class Host {
         wipeStorage()
 
         exposureBeforeReset = exposure
+        returnToRealTime()
         replaceWorld(with: World(plan, now: now))
         readDataFiles()
         listeners.reopenAll()
         run()
+    }
+
+    /// Sets the clock to the real time, at its current rate. Code in this process needs a monotonic clock instead.
+    private func returnToRealTime() {
+        guard clock.clients.presence == nil else { return }
+
+        control.abortWaits(on: self)
+        guard clock.nextWakeUp == nil else { return }
+
+        let realTime = loop.clock.now
+        let rate = clockRate
+        clock.replace(with: VirtualClock(realTime: realTime, virtualTime: realTime))
+        clockRate = rate
+        clock.inputDidArrive()
     }
 
     /// Switches to another world. The pending work of the current one must have been cancelled.
@@ -252,6 +267,7 @@ package final class Host {
     ///
     /// - Parameter keepingClients: true to keep the connections of clients whose response has not started.
     package func cancelPendingWork(keepingClients: Bool = false) {
+        control.abortTasks()
         externalTasks.cancelAll()
         clock.calls.removeAll()
         listeners.dns.dropAll()

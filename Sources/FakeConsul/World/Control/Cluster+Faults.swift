@@ -212,6 +212,7 @@ extension Cluster {
             state.add(matched: fault.queryCount, applied: fault.queryCount, affected: fault.queryCount)
         } else if let entry = faults.rules.entries.first(where: { $0.serial == fault.ruleSerial }) {
             state.add(matched: entry.matched, applied: entry.applied, affected: entry.affected)
+            state.held = entry.plan.hold == nil ? state.held : entry.held
             state.shadowedBy = state.shadowedBy ?? entry.shadowedBy
             state.hidesRefusals = state.hidesRefusals || entry.refuses && !journal.hasAllRefusals
         }

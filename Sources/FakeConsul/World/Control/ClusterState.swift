@@ -257,6 +257,8 @@ package struct FaultState: Hashable, Sendable, JSONConvertible, JSONWritable {
     /// The number of requests to which a wire rule or a DNS fault was applied. For a failure mode, it is the sum over
     /// such parts. Nil for faults that don't act on single requests.
     package var applied: Int?
+    /// The number of requests that a wire rule holds now; nil unless it has the action `hold`.
+    package var held: Int?
     /// The number of requests of the code under test on which the fault had an effect.
     var affected = 0
     /// True if a rule of the fault closes a real port, whose refused connections the simulation can't count.
@@ -271,6 +273,13 @@ package struct FaultState: Hashable, Sendable, JSONConvertible, JSONWritable {
     var scheduleVerdict: Verdict?
     /// True if it is known that no client has ever sent a request to the simulation.
     var lacksClient = false
+    /// Whether a client has seen the symptom of a named failure; nil for other faults, or if that is unknown.
+    var symptom: Sight?
+
+    enum Sight: Hashable, Sendable {
+        case seen
+        case unseen(FailureMode)
+    }
 
     /// Passed if the fault has affected a client's request, and inconclusive if it is known to have touched nothing.
     ///
@@ -279,6 +288,10 @@ package struct FaultState: Hashable, Sendable, JSONConvertible, JSONWritable {
         if let scheduleVerdict {
             return scheduleVerdict.isPass
                 ? scheduleVerdict : .inconclusive("\(id) (\(summary)): \(scheduleVerdict.reason)")
+        }
+        if case .unseen(let failure) = symptom {
+            let gap: String? = affected == 0 ? lackOfEffect : nil
+            return .inconclusive("\(id) (\(summary)) \(gap ?? Self.lackOfSymptom(of: failure))")
         }
         if let evidence = Verdict.Evidence(exposure?.affected ?? affected, "affected request") {
             return .passed(evidence)
@@ -289,12 +302,20 @@ package struct FaultState: Hashable, Sendable, JSONConvertible, JSONWritable {
     /// The reason why it is unknown whether the fault has affected a client, if that was its purpose. As after a crash,
     /// a closed port gets none, because no test could avoid it.
     package var warning: String? {
-        guard needsEvidence, verdict == nil, !hidesRefusals else { return nil }
+        guard needsEvidence, verdict == nil, !hidesRefusals, symptom == nil else { return nil }
         return "\(id) (\(summary)) may have affected no client: no request failed or was delayed"
     }
 
     /// True if the fault is meant to affect requests.
     var needsEvidence: Bool { applied != nil || exposure != nil || missingTarget != nil || scheduleVerdict != nil }
+
+    private static func lackOfSymptom(of failure: FailureMode) -> String {
+        let advice =
+            failure.reachesHealthWatch
+            ? "let the client send such a request, and wait for its response"
+            : "a blocking query for /v1/health/service/ doesn't notice it, so use another request or failure"
+        return "showed no client its symptom (\(failure.summary)): \(advice)"
+    }
 
     private var lackOfEffect: String? {
         if let missingTarget {
@@ -362,6 +383,9 @@ package struct FaultState: Hashable, Sendable, JSONConvertible, JSONWritable {
         if let matched, let applied {
             members.append(("matched", matched.document))
             members.append(("applied", applied.document))
+        }
+        if let held {
+            members.append(("held", held.document))
         }
         if let warning {
             members.append(("warning", .string(warning)))

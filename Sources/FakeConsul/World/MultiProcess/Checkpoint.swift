@@ -63,11 +63,15 @@ struct AgentCheckpoint: BinaryRecord {
         var due: Instant?
         var successes = 0
         var failures = 0
+        var isPinned = false
 
         mutating func fields(_ io: inout some BinaryFields) {
             io(&id, &status, &output)
             io(&lastOutput, &criticalSince, &due)
             io(&successes, &failures)
+            if io.version >= .v6 {
+                io(&isPinned)
+            }
         }
     }
 

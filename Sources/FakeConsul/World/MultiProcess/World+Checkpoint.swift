@@ -214,7 +214,8 @@ extension Cluster {
                     criticalSince: entry.criticalSince,
                     due: next,
                     successes: runner?.threshold.successes ?? 0,
-                    failures: runner?.threshold.failures ?? 0
+                    failures: runner?.threshold.failures ?? 0,
+                    isPinned: entry.isPinned
                 )
             )
         }
@@ -356,6 +357,7 @@ extension LocalAgent {
         entry.check?.status = HealthStatus(saved.status)
         entry.check?.output = saved.output
         entry.criticalSince = saved.criticalSince
+        entry.isPinned = saved.isPinned
         state.checks[saved.id] = entry
         guard var runner = runners[saved.id] else { return }
 

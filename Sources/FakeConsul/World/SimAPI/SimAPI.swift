@@ -9,8 +9,10 @@ enum SimAPI {
 
     static let operations = [
         SimClockEndpoint.operations,
+        SimDataEndpoint.operations,
         SimFaultEndpoint.operations,
         SimJournalEndpoint.operations,
+        SimTestEndpoint.operations,
         SimWorldEndpoint.operations,
     ].flatMap { $0 }
 
@@ -49,6 +51,7 @@ enum SimAPI {
                     switch result {
                     case .command(.reset): reject(true)
                     case .operation(.inject), .operation(.undo), .operation(.heal), .operation(.elect): reject(false)
+                    case .command(.task(.endTest)): reject(false)
                     default: nil
                     }
                 try reason.map { throw ConsulError(.conflict, $0) }
@@ -59,7 +62,10 @@ enum SimAPI {
                 cluster.effects.append(.respond(id, respond { reply }))
             case .operation(let operation):
                 // The world responds, also with an error.
-                _ = try? world.perform(operation, for: id)
+                let result = try? world.perform(operation, for: id)
+                if case .inject = operation, request.query["allow_inconclusive"] != "true" {
+                    world.test.unjudgedFaults.formUnion(result?.faults.map(\.id) ?? [])
+                }
             case .command(let command):
                 if let replicate = world.replicate, request.method != .get {
                     // The request is authorized, so other processes don't need its token.
@@ -145,11 +151,34 @@ struct SimCall {
         throw FakeConsulError("\(name): must be a non-negative integer, not \(GoQuote.quote(text))")
     }
 
+    /// Returns the request with another path, and without the headers that are for the simulation.
+    func requestForAgent(at path: String) -> Request {
+        var request = request
+        request.rawPath = path
+        request.path = PercentEncoding.decodePath(Array(path.utf8)) ?? []
+        for header in [HTTPHeader.simToken, .authorization, .origin] {
+            request.headers[header] = nil
+        }
+        return request
+    }
+
     /// Returns the body's JSON object. An empty body counts as `{}`.
     func fields() throws -> StrictObject {
         let body = try body()
         let isEmpty = body.allSatisfy { $0 == 0x20 || $0 == 0x0a || $0 == 0x0d || $0 == 0x09 }
         return try isEmpty ? StrictObject(.object([]), at: "") : StrictObject(body)
+    }
+}
+
+extension World {
+    /// Applies an agent's limit to the body of a request that has come through the control API.
+    func limitingBody(of original: Request, at agent: Int) -> Request {
+        var request = original
+        if request.body.count > api.bodyLimit(path: request.path, at: cluster.agents[agent]) {
+            request.body = []
+            request.bodyError = .tooLong
+        }
+        return request
     }
 }
 

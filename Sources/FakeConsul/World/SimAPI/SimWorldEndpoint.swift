@@ -121,17 +121,8 @@ enum SimWorldEndpoint {
             throw ConsulError.notFound("unknown agent: see /sim/v1/cluster for the list of agents")
         }
 
-        let path = "/" + parts[4]
-        var request = call.request
-        request.rawPath = path
-        request.path = PercentEncoding.decodePath(Array(path.utf8)) ?? []
+        var request = call.requestForAgent(at: "/" + parts[4])
         request.userAgent = request.isFromHelper ? request.userAgent : Request.forwardedUserAgent
-
-        // These are for the simulation.
-        for header in [HTTPHeader.simToken, .authorization, .origin] {
-            request.headers[header] = nil
-        }
-
         return .command(.forward(request, agent: agent.number))
     }
 }

@@ -133,7 +133,10 @@ package class Testbed {
 
     /// Returns a fault's state. An ended fault only has a state if it needs evidence.
     package func faultState(_ id: FaultID) -> FaultState? {
-        driver.world.faultState(id)
+        // Scenarios and exams have their own rules for what a client must have seen.
+        var state = driver.world.faultState(id)
+        state?.symptom = nil
+        return state
     }
 
     /// Passes a command to the driver's clock. The completion gets the error message, or nil.

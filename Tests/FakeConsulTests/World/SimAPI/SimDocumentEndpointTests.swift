@@ -270,8 +270,14 @@ struct SimDocumentEndpointTests {
         ]
 
         let withoutEffect = [
-            ("POST", "/sim/v1/faults", #"{"kind":"fail","name":"no-leader"}"#),
+            ("POST", "/sim/v1/services", #"{"name":"api"}"#),
+            ("POST", "/sim/v1/locks", #"{"key":"leader"}"#),
+            ("GET", "/sim/v1/sessions", ""),
+            ("POST", "/sim/v1/faults", #"{"kind":"wire","rule":{"match":{"method":"PUT"},"action":"hold"}}"#),
+            ("POST", "/sim/v1/faults", #"{"kind":"gray","selector":"follower","error":"EOF"}"#),
             ("GET", "/v1/agent/services", ""),
+            ("POST", "/sim/v1/test/check", ""),
+            ("GET", "/sim/v1/test/report", ""),
             ("DELETE", "/sim/v1/faults", ""),
         ]
 
@@ -336,6 +342,7 @@ private enum FaultSchemas {
             .init("summary", .text(), "One line with the fault as it was given, and the agents that this selected."),
             .init("matched", .integer, optional: true, "The number of requests that the fault has matched."),
             .init("applied", .integer, optional: true, "The number of requests to which the fault was applied."),
+            .init("held", .integer, optional: true, "The number of requests that a rule with the action hold holds now."),
             .init(
                 "verdict",
                 .text(),

@@ -124,7 +124,7 @@ package enum ControlCommand: Sendable {
     case advanceToNextEvent(Heartbeats)
     /// Responds when this much virtual time has passed.
     case sleep(Duration)
-    /// Restarts the simulation, but keeps the time.
+    /// Restarts the simulation.
     case reset
     /// Responds with the metrics of a simulated consul_exporter.
     case export(ExporterTarget)
@@ -136,6 +136,8 @@ package enum ControlCommand: Sendable {
     case listen([Int])
     /// Forwards a request to an agent and responds with the agent's response.
     indirect case forward(Request, agent: Int)
+    /// Performs a task and responds with its result.
+    indirect case task(ControlTask)
 }
 
 /// A run to play back separately, without affecting the live cluster.
