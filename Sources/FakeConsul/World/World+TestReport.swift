@@ -12,7 +12,10 @@ extension World {
     /// The active faults, the last requests and errors, the failing checks and the agents' log.
     var testReport: [String] {
         let reader = journalReader
-        let records = cluster.journal.inOrder.filter { !$0.isFromHelper }
+        let records = cluster.journal.inOrder.filter { record in
+            guard let start = test.start, let end = record.endedAt else { return !record.isFromHelper }
+            return !record.isFromHelper && end >= start
+        }
         let errors = records.dropLast(Self.maxRequests).filter(\.isShownAsFailed).suffix(Self.maxEarlierErrors)
         let last = records.suffix(Self.maxRequests)
 

@@ -44,6 +44,15 @@ struct CheckpointTests {
         return try require(world.change { try $0.takeCheckpoint() })
     }
 
+    @Test func health_staysAsItWasSet() throws {
+        try start()
+        try world.json("PUT", "/v1/agent/service/register", #"{"Name":"web","Check":{"TTL":"10s"}}"#, at: "c1")
+        try world.control("PUT", "/health/web", #"{"status":"passing"}"#)
+
+        try pass(seconds: 30, step: 15)
+        expectEqual(world["c1"].local.state.check("service:web")?.status, .passing)
+    }
+
     /// Lets time pass, with a checkpoint every few seconds.
     private func pass(seconds: Int, step: Int = 3) throws {
         for _ in 0..<seconds / step {

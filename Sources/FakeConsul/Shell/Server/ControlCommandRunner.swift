@@ -13,9 +13,10 @@ final class ControlCommandRunner {
     private var advances: [RequestID: Int] = [:]
     /// The requests that were forwarded to agents, keyed by the original control API request.
     private var forwarded: [RequestID: RequestID] = [:]
-    /// The running tasks by their numbers, and the numbers of those that requests wait for.
+    /// The running tasks by their numbers.
     private var tasks: [Int: ControlTaskRun] = [:]
-    private var taskNumbers: [RequestID: Int] = [:]
+    /// The tasks that requests wait for, with the timers of their limits.
+    private var waitingTasks: [RequestID: (number: Int, timer: EventID?)] = [:]
     private var lastTaskNumber = 0
     /// True while a scenario or a recording is being played.
     private var isPlaying = false
@@ -64,7 +65,8 @@ final class ControlCommandRunner {
 
     /// Cancels a client's sleep, advance, task, forwarded request or stream. Returns false for any other ID.
     func cancel(_ id: RequestID, on host: Host) -> Bool {
-        if let number = taskNumbers.removeValue(forKey: id) {
+        if let (number, timer) = waitingTasks.removeValue(forKey: id) {
+            timer.map(host.clock.cancel)
             cancel(task: number)
             return true
         }
@@ -119,11 +121,7 @@ final class ControlCommandRunner {
         case .reset:
             complete(Result { () throws(FakeConsulError) in try host.reset() })
         case .task(let task):
-            let number = start(task, on: host) { [weak host] response in
-                host?.control.taskNumbers[id] = nil
-                host?.respond(id, response)
-            }
-            taskNumbers[id] = tasks[number] == nil ? nil : number
+            start(task, for: id, on: host)
         case .export(let target):
             ExporterScrape.run(target, on: host) { [weak host] in host?.respond(id, $0) }
             // Wakes the host to complete the scrape's requests. With a paused clock, nothing else does.
@@ -151,6 +149,26 @@ final class ControlCommandRunner {
                 }
             }
         }
+    }
+
+    /// Performs a task for a client, which can limit its virtual time with a header.
+    private func start(_ task: ControlTask, for id: RequestID, on host: Host) {
+        let header = host.listeners.http[id]?.request?.headers[.simWithin]
+        let timer = header.flatMap { try? GoDuration.parse($0) }.map { limit in
+            host.clock.schedule(at: host.now + limit) { [weak host] in
+                if let host, host.control.cancel(id, on: host) {
+                    let reason = "the call needs more than \(GoDuration.format(limit)), as for an election"
+                    host.respond(id, .text(reason, HTTPStatus(408)))
+                }
+            }
+        }
+
+        let number = start(task, on: host) { [weak host] response in
+            timer.map { host?.clock.cancel($0) }
+            host?.control.waitingTasks[id] = nil
+            host?.respond(id, response)
+        }
+        waitingTasks[id] = tasks[number] == nil ? nil : (number, timer)
     }
 
     /// Advances the clock until it reaches the goal, or the client disconnects.

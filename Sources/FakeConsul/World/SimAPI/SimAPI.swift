@@ -43,6 +43,10 @@ enum SimAPI {
                 return cluster.effects.append(.respond(id, respond { rejection }))
             }
 
+            if let text = request.headers[.simWithin], (try? GoDuration.parse(text)) == nil {
+                throw FakeConsulError("must be a duration, not \(GoQuote.quote(text))", field: "X-Sim-Within")
+            }
+
             let tail = String(path.dropFirst(operation.path.count))
             let call = SimCall(request: request, tail: tail, world: world)
             let result = try operation.handle(call)
@@ -156,7 +160,7 @@ struct SimCall {
         var request = request
         request.rawPath = path
         request.path = PercentEncoding.decodePath(Array(path.utf8)) ?? []
-        for header in [HTTPHeader.simToken, .authorization, .origin] {
+        for header in [HTTPHeader.simToken, .simWithin, .authorization, .origin] {
             request.headers[header] = nil
         }
         return request
@@ -281,6 +285,8 @@ extension HTTPHeader {
     static let origin = HTTPHeader("Origin")
     static let simStart = HTTPHeader("X-Sim-Start")
     static let simToken = HTTPHeader("X-Sim-Token")
+    /// The virtual time after which a request that is still waiting for the cluster gets status 408.
+    static let simWithin = HTTPHeader("X-Sim-Within")
     /// Marks the web UI's requests to an agent, because a page can't choose its user agent.
     static let simWebUI = HTTPHeader("X-Sim-Web-Ui")
 }

@@ -18,7 +18,11 @@ struct FaultsPageTests {
 
         var page = old
         try Self.replaceRows(under: "| Kind | Effect | Required fields | Optional fields |", with: kinds, in: &page)
-        try Self.replaceRows(under: "| Name | What clients see | Requires |", with: failures, in: &page)
+        try Self.replaceRows(
+            under: "| Name | What clients see | Reaches a health watch | Requires |",
+            with: failures,
+            in: &page
+        )
 
         if ProcessInfo.processInfo.environment["UPDATE_DOCUMENTS"] == "1" {
             try page.write(toFile: path, atomically: true, encoding: .utf8)
@@ -41,7 +45,8 @@ struct FaultsPageTests {
         if failure.singleAgent == nil, failure.clients != nil {
             requirements.append("a client agent")
         }
-        return row(["`\(failure.name)`", failure.summary, requirements.joined(separator: " or ")])
+        let reach = failure.reachesHealthWatch ? "Yes" : "No"
+        return row(["`\(failure.name)`", failure.summary, reach, requirements.joined(separator: " or ")])
     }
 
     private static func row(_ cells: [String]) -> String {
