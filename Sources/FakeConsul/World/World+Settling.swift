@@ -48,7 +48,13 @@ extension World {
         if settling.awaitsSync, cluster.hasUnsyncedServices {
             return false
         }
-        return settling.datacenters.allSatisfy { cluster.readyLeader(of: $0) != nil || !cluster.canElectLeader(of: $0) }
+        return settling.datacenters.allSatisfy { datacenter in
+            guard let leader = cluster.readyLeader(of: datacenter) else {
+                return !cluster.canElectLeader(of: datacenter)
+            }
+            // A new cluster's leader registers the nodes last, and a session needs its node.
+            return leader.server?.store.catalog.nodes.isEmpty == false
+        }
     }
 
     private var hasInternalRequests: Bool { cluster.requests.open.contains { $0.isFrom(.failureMode) } }

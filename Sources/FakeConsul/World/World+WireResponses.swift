@@ -185,7 +185,7 @@ extension World {
 }
 
 extension WireInterception {
-    /// Returns true if the client can tell that rules have applied. An action such as `empty_list` spares some responses.
+    /// Returns true if the client can tell that rules have applied. `empty_list`, for one, spares some responses.
     fileprivate func isVisible(in response: Response, insteadOf original: Response) -> Bool {
         let plan = plan
         guard substitute == nil, !request.hidesData, plan.delays.isEmpty, plan.drip == nil || response.body.isEmpty,

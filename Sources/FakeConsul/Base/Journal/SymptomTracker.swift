@@ -93,7 +93,7 @@ final class SymptomTracker {
         case .error:
             return hasFailed
         case .noLeader:
-            return hasFailed || record.reportsNoLeader
+            return hasFailed || record.reportsNoLeader && !record.mayBeStreamed
                 || hasResponse && statusPaths.contains(where: record.path.hasPrefix)
         case .oldData:
             return record.outdatedFor > .zero
@@ -115,6 +115,11 @@ final class SymptomTracker {
 }
 
 extension JournalRecord {
+    /// True if an agent may have served the request from a stream. Such a response never says that there is a leader.
+    fileprivate var mayBeStreamed: Bool {
+        path.hasPrefix("/v1/health/") && (requestIndex > 0 || QueryParameters.parse(query).has("cached"))
+    }
+
     /// True if the request uses a session, or reads keys, which sessions can hold.
     fileprivate var concernsLocks: Bool {
         guard path.hasPrefix("/v1/kv/") else { return path.hasPrefix("/v1/session/") || path == "/v1/txn" }

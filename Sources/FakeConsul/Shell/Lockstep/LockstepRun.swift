@@ -356,7 +356,7 @@ final class LockstepRun {
 
     /// Handles a request to the control API, unless it would move the clock.
     ///
-    /// A request that needs some virtual time gets status 202 and a ticket, with which the client polls for its response.
+    /// A request that needs virtual time gets status 202 and a ticket, with which the client polls for its response.
     func control(_ fields: inout StrictObject) throws(FakeConsulError) -> JSONMembers {
         let method = try fields.requiredText("method")
         let target = try fields.requiredText("target")

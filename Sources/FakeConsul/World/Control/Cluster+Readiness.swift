@@ -18,7 +18,7 @@ extension Cluster {
     /// Returns the leader of a datacenter if it can commit writes: it has replayed its log, and reaches a quorum.
     func readyLeader(of datacenter: String) -> Agent? {
         guard let leader = runningLeader(of: datacenter), let server = leader.server, !server.isReplaying,
-            server.raft.transfer == nil, server.store.catalog.node(named: leader.identity.nodeName) != nil,
+            server.raft.transfer == nil,
             reachesQuorum(leader, where: { isReachable($0, by: leader) })
         else { return nil }
 
@@ -44,16 +44,19 @@ extension Cluster {
 
     /// True if the cluster works, and can survive the next crash. A server that was down returns without its vote.
     var hasRecovered: Bool {
-        datacenterNames.allSatisfy { datacenter in
+        guard faults.restarts.isEmpty else { return false }
+
+        return datacenterNames.allSatisfy { datacenter in
             let servers = servers(of: datacenter).filter { !isDownAsInSource($0) }
-            guard readyLeader(of: datacenter) != nil,
+            guard let catalog = readyLeader(of: datacenter)?.server?.store.catalog,
                 servers.allSatisfy({ hasVote($0) && $0.server?.knowsLeader == true })
             else { return false }
 
-            // An agent that has restarted must find the servers again.
-            return agents.allSatisfy { agent in
-                agent.identity.datacenter != datacenter || links[agent.machine] == .dead
-                    || servers.allSatisfy { $0 === agent || membership.isReached($0, by: agent) }
+            // An agent that has restarted must find the servers again, and its node can't have sessions until then.
+            let running = agents.filter { $0.identity.datacenter == datacenter && links[$0.machine] != .dead }
+            return running.allSatisfy { agent in
+                let health = catalog.check(HealthCheck.serfHealthID, onNode: agent.identity.nodeName)?.value.status
+                return health != .critical && servers.allSatisfy { $0 === agent || membership.isReached($0, by: agent) }
             }
         }
     }
