@@ -56,7 +56,7 @@ extension Cluster {
             let running = agents.filter { $0.identity.datacenter == datacenter && links[$0.machine] != .dead }
             return running.allSatisfy { agent in
                 let health = catalog.check(HealthCheck.serfHealthID, onNode: agent.identity.nodeName)?.value.status
-                return health != .critical && servers.allSatisfy { $0 === agent || membership.isReached($0, by: agent) }
+                return health == .passing && servers.allSatisfy { $0 === agent || membership.isReached($0, by: agent) }
             }
         }
     }

@@ -42,6 +42,13 @@ struct SimTestEndpointTests {
         expectEqual(try world.control("PUT", "/leader/v1/kv/a", "1"), .bool(true))
     }
 
+    @Test func end_waitsUntilTheClientAgentsHaveRejoined_afterALossOfData() throws {
+        let world = try TestWorld(servers: 3, clients: 1)
+        try world.control("POST", "/faults", #"{"kind":"fail","name":"starts-empty"}"#)
+        try world.control("POST", "/test/end")
+        try world.json("PUT", "/v1/session/create", at: "c1")
+    }
+
     @Test func inheritedToken_isRejected_onlyWithACLs() throws {
         let body = #"{"variables":["PATH","CONSUL_TOKEN"]}"#
         try TestWorld().control("POST", "/environment", body)
