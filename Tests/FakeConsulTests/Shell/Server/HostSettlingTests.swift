@@ -72,10 +72,11 @@ struct HostSettlingTests {
     @Test func reset_returnsToTheRealTime_andKeepsTheClockPaused() async throws {
         try await withSimulation(.init(seed: 1, clock: .manual)) { consul, call in
             _ = try call("POST /sim/v1/clock/advance", #"{"by":"2h"}"#)
-            let before = consul.loop.clock.now
+            let before = await consul.run { $0.loop.clock.now }
             _ = try call("POST /sim/v1/reset", "")
 
-            expect(consul.now, isIn: before...consul.loop.clock.now)
+            let after = await consul.run { $0.loop.clock.now }
+            expect(consul.now, isIn: before...after)
             expectEqual(try call("GET /sim/v1/clock", "").text("mode"), "paused")
 
             let start = consul.now
