@@ -144,8 +144,9 @@ extension World {
         _ injection: Injection,
         playing schedule: FaultSchedule? = nil
     ) throws(FakeConsulError) -> FaultState {
-        // A rejected fault doesn't use up an ID.
+        // A rejected fault doesn't use up an ID, so the next one must not inherit its symptom.
         let effective = try delayOfClients(for: injection) ?? injection
+        cluster.journal.exposure.symptoms.recordSight(of: FaultID(cluster.faults.lastNumber + 1))
         let state = try start(effective, as: FaultID(cluster.faults.lastNumber + 1), playing: schedule)
         cluster.faults.lastNumber += 1
         return state
@@ -189,8 +190,8 @@ extension World {
             let indexes = cluster.datacenterNames.map {
                 cluster.servers(of: $0).compactMap(\.server?.lastApplied).max()
             }
-            try startFailure(failure, at: agent.map(number(ofAgent:)), as: &fault)
             awaitSymptom(of: failure, id, after: indexes.compactMap { $0 }.min() ?? 0)
+            try startFailure(failure, at: agent.map(number(ofAgent:)), as: &fault)
             state = cluster.register(fault)
         case .wire(let rule):
             try addRule(rule, as: &fault)

@@ -137,14 +137,16 @@ extension World {
 
     // MARK: Symptoms of named failures
 
-    /// Starts looking for a client that sees the symptom of a failure, whose parts have just started.
+    /// Starts looking for a client that sees the symptom of a failure. Call it before the failure starts, whose rules
+    /// can apply to the requests in flight.
     ///
-    /// - Parameter index: the lowest index of any datacenter before the failure.
+    /// - Parameter index: the lowest index of any datacenter.
     func awaitSymptom(of failure: FailureMode, _ id: FaultID, after index: UInt64) {
-        let parts = cluster.faults.children(of: id)
-        let rules = cluster.faults.rules.entries.filter { entry in parts.contains { $0.ruleSerial == entry.serial } }
-        // A refused connection has no response, and its rule counts it.
-        let changesResponses = !parts.isEmpty && rules.count == parts.count && !rules.contains(where: \.refuses)
+        let changesResponses = ((try? steps(of: failure)) ?? []).allSatisfy { step in
+            guard case .rule(let rule) = step else { return false }
+            // A refused connection has no response, and its rule counts it.
+            return !rule.actions.contains(.refuse)
+        }
         guard !id.hasOwner, let symptom = changesResponses ? .changedResponse : failure.symptom else { return }
 
         let exposure = cluster.journal.exposure

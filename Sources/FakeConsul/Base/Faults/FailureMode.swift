@@ -23,7 +23,7 @@ public struct FailureMode: Hashable, Sendable {
     let datacenters: [FailureStep]?
     /// The evidence that a test needs if the steps aren't just wire rules; nil if their counts are enough.
     let symptom: FailureSymptom?
-    /// False if a client sees nothing of it while it only watches the health of a service, with blocking queries.
+    /// False if a client can miss it while it only watches the health of a service, with blocking queries.
     package let reachesHealthWatch: Bool
 
     /// All known failures.

@@ -313,7 +313,7 @@ package struct FaultState: Hashable, Sendable, JSONConvertible, JSONWritable {
         let advice =
             failure.reachesHealthWatch
             ? "let the client send such a request, and wait for its response"
-            : "a blocking query for /v1/health/service/ doesn't notice it, so use another request or failure"
+            : "a blocking query for /v1/health/service/ can miss it, so use another request or failure"
         return "showed no client its symptom (\(failure.summary)): \(advice)"
     }
 

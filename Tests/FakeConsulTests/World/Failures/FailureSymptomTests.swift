@@ -36,7 +36,8 @@ struct FailureSymptomTests {
     }
 
     @Test func failures_reachAHealthWatch_exactlyIfTheReferenceSaysSo() throws {
-        for failure in FailureMode.all {
+        // A lost quorum only reaches a watch whose stream comes from one of the crashed servers.
+        for failure in FailureMode.all where failure != .quorumLoss {
             let world = try makeWorld()
             var id = FaultID(0)
             try watch("/v1/health/service/web", in: world, for: .seconds(70)) { id = try world.inject(.fail(failure)) }
@@ -55,7 +56,7 @@ struct FailureSymptomTests {
 
         let reason = world.world.faultState(id)?.verdict?.reason ?? ""
         expect(reason, contains: "showed no client its symptom")
-        expect(reason, contains: "/v1/health/service/ doesn't notice it")
+        expect(reason, contains: "/v1/health/service/ can miss it")
     }
 
     @Test(arguments: [
