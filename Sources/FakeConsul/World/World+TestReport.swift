@@ -55,7 +55,7 @@ extension World {
         var warnings: [(entry: AgentLog.Entry, agent: String)] = []
         var others = warnings
         for agent in cluster.agents {
-            for entry in agent.log.entries(from: 0) where entry.time > start {
+            for entry in agent.log.entries(from: 0) where entry.time >= start {
                 if entry.level >= .warn {
                     // Of a line that repeats, the last occurrence is enough.
                     warnings.removeAll { $0.agent == agent.name && $0.entry.line == entry.line }
