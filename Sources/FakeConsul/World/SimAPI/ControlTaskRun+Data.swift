@@ -160,9 +160,14 @@ extension ControlTaskRun {
     func holdLock(_ setup: LockSetup, in world: World) throws {
         let datacenter = try world.cluster.datacenter(named: setup.datacenter)
         withLeader(of: datacenter) { _, leader in
-            // Without a TTL and checks, the session outlasts any fault of its node.
-            let session: JSONMembers = ["Name": setup.name, "LockDelay": setup.lockDelay, "NodeChecks": [String]()]
-            self.send([Write("/v1/session/create", session.document)], to: leader) { world, body in
+            // On a node of its own, and without a TTL or checks, the session outlasts any fault of an agent.
+            let name = "simulated-rival"
+            let node: JSONMembers = ["Node": name, "Address": "192.0.2.100"]
+            let session: JSONMembers = [
+                "Name": setup.name, "Node": name, "LockDelay": setup.lockDelay, "NodeChecks": [String](),
+            ]
+            let writes = [Write("/v1/catalog/register", node.document), Write("/v1/session/create", session.document)]
+            self.send(writes, to: leader) { world, body in
                 self.acquire(setup, as: JSONValue.reading(body)?.text("ID") ?? "", at: leader, in: world)
             }
         }

@@ -36,8 +36,9 @@ struct FailureSymptomTests {
     }
 
     @Test func failures_reachAHealthWatch_exactlyIfTheReferenceSaysSo() throws {
-        // A lost quorum only reaches a watch whose stream comes from one of the crashed servers.
-        for failure in FailureMode.all where failure != .quorumLoss {
+        // These depend on the server of the watch's stream, or on the client's support for gzip.
+        let exceptions: [FailureMode] = [.quorumLoss, .indexGoesBack, .cutGzip]
+        for failure in FailureMode.all where !exceptions.contains(failure) {
             let world = try makeWorld()
             var id = FaultID(0)
             try watch("/v1/health/service/web", in: world, for: .seconds(70)) { id = try world.inject(.fail(failure)) }

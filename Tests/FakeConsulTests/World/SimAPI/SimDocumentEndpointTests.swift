@@ -178,7 +178,7 @@ struct SimDocumentEndpointTests {
             let names = fields.members.map(\.name)
             let path = operation.path + (operation.path.hasSuffix("/") ? "x" : "")
             for name in names {
-                let response = world.send(operation.method.name, path, "{\"\(name)\":[]}", at: "s1")
+                let response = world.send(operation.method.name, path, "{\"\(name)\":[[]]}", at: "s1")
                 expectEqual(response?.status, 400)
                 expectEqual(response?.text.contains("unknown field"), false)
             }
@@ -342,7 +342,12 @@ private enum FaultSchemas {
             .init("summary", .text(), "One line with the fault as it was given, and the agents that this selected."),
             .init("matched", .integer, optional: true, "The number of requests that the fault has matched."),
             .init("applied", .integer, optional: true, "The number of requests to which the fault was applied."),
-            .init("held", .integer, optional: true, "The number of requests that a rule with the action hold holds now."),
+            .init(
+                "held",
+                .integer,
+                optional: true,
+                "The number of requests that a rule with the action hold holds now."
+            ),
             .init(
                 "verdict",
                 .text(),
