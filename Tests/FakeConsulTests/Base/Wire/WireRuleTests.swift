@@ -82,6 +82,8 @@ struct WireRuleTests {
         .reset(afterBytes: 10),
         .emptyReply,
         .garbage(),
+        .hold(),
+        .hold(atMost: .seconds(2)),
         .hang,
         .refuse,
     ]
