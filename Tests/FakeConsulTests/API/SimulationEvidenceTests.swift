@@ -134,7 +134,7 @@ struct SimulationEvidenceTests {
 
     @Test func faultWithoutVisibleEffect_isOnlyAWarning() async throws {
         try await withFakeConsul(.init(servers: 3, clock: .manual)) { consul in
-            let outage = try await consul.inject(.fail(.noLeader))
+            let outage = try await consul.inject(.gray("s2", .error("EOF")))
             try await consul.send("GET", "/v1/kv/a?stale")
             try await expect(require(outage.state?.warning), contains: "no request failed")
 
@@ -208,6 +208,7 @@ struct SimulationEvidenceTests {
 
     @Test func failureMode_keepsTheSumOfItsRules_afterItsEnd() async throws {
         try await withFakeConsul(.init(clock: .manual)) { consul in
+            try await consul.register(.init("web"))
             let failure = try await consul.inject(.fail(.agentAndCatalogDiffer), for: .seconds(1))
             try await consul.send("GET", "/v1/catalog/service/web")
             try await consul.send("GET", "/v1/health/service/web")
