@@ -240,8 +240,12 @@ package struct ClusterPlan {
     /// - Parameter nodeIDs: the members' node IDs, in order. The configuration of a single agent may override its ID.
     func agents(_ common: AgentConfiguration, nodeIDs: [String]) -> [AgentPlan] {
         var taken: Set<ConfiguredAddress> = []
+        let defaultAgent = members.defaultAgent { ($0.datacenter, $0.isServer) }
         return members.map { member in
             var own = configuration(of: member, from: common)
+            if member.number == defaultAgent, common.simulation.port > 0 {
+                own.serveHTTP(at: common.simulation.port)
+            }
             if !isSingleAgent {
                 own.addresses.replaceTakenPorts(&taken)
             }
@@ -405,6 +409,14 @@ extension AgentConfiguration {
         if !role.setsGRPCTLSPort {
             ports.grpcTLS = -1
             addresses.grpcTLS = []
+        }
+    }
+
+    fileprivate mutating func serveHTTP(at port: Int) {
+        ports.http = port
+        addresses.http = addresses.http.map { (address: ConfiguredAddress) -> ConfiguredAddress in
+            guard case .ip(let ip, _) = address else { return address }
+            return .ip(ip, port: port)
         }
     }
 }

@@ -262,6 +262,7 @@ extension AgentConfiguration {
             agent.sessionTTLMin = .seconds(10)
         }
 
+        try simulation.checkPort(httpPort: ports.http)
         simulation.completeRoles(root, isDevMode: isDevMode)
         try tls.read(root.stanza("tls"), simulation.release)
         try checkGRPCPorts(root.tree, root.report)

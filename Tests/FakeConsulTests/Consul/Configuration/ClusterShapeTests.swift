@@ -155,6 +155,20 @@ struct ClusterShapeTests {
         expectEqual(alone.raft.heartbeatTimeout, .milliseconds(35))
     }
 
+    @Test func port_belongsOnlyToTheAgentOfApplications() throws {
+        func ports(_ flags: [String]) throws -> [Int] {
+            let configuration = try load(["-dev", "-sim-port=8500"] + flags).configuration
+            return WorldPlan(configuration, seed: 1).agents.map(\.configuration.ports.http)
+        }
+
+        try expectEqual(ports(["-http-port=0"]), [8500])
+        try expectEqual(ports(["-http-port=0", "-sim-servers=2", "-sim-clients=2"]), [0, 0, 8500, 0])
+        expectEqual(
+            errorMessage(["-dev", "-sim-port=9500"]),
+            "simulation.port: the other agents need free ports, so also pass -http-port 0"
+        )
+    }
+
     @Test func nodeName_causesAWarning_inACluster() throws {
         let message = "node_name has no effect in a simulated cluster. Its agents are named s1, s2 ... and c1, c2 ..."
         try expectEqual(load(["-dev", "-sim-servers=3", "-node=x"]).warnings, [message])

@@ -43,6 +43,8 @@ extension AgentConfiguration {
         package var startsPaused = false
         /// The address of the simulation's API; nil for the first free standard port.
         var address: ConfiguredAddress?
+        /// The HTTP port of the agent that applications use; 0 for the port that `ports.http` gives it.
+        var port = 0
         /// The token for the simulation's API, required if `address` is not a loopback address; empty for none.
         var token = ""
         package var recording = ""
@@ -66,6 +68,7 @@ extension AgentConfiguration {
         static let keys: [ConfigurationKey<Self>] = [
             .string("ready_file", \.readyFile),
             .string("token", \.token),
+            .uint("port", \.port),
             .string("from", \.source),
             .bool("keep_tokens", \.keepsTokens),
             .bool("allow_remote", \.allowsRemote),
@@ -128,6 +131,15 @@ extension AgentConfiguration {
             .custom("instances", .recordMap(InstanceSettings.stanza), \.instances),
             .custom("instance_counts", .string, \.instances),
         ]
+
+        /// Throws if `port` is out of range, or if another agent could have it.
+        func checkPort(httpPort: Int) throws(FormatError) {
+            try reject(if: port > 65_535, "simulation.port: must be at most 65535, not \(port)")
+            try reject(
+                if: port > 0 && httpPort != 0,
+                "simulation.port: the other agents need free ports, so also pass -http-port 0"
+            )
+        }
 
         /// Derives the settings that differ for client agents. `-dev` opens the gRPC ports by default.
         mutating func completeRoles(_ root: StanzaReader, isDevMode: Bool) {
