@@ -1,18 +1,19 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: MIT
-"""Compares the time of 200 pytest tests with `consul_agent` in two clones, each with its own plugin and binary.
+"""Compares the CPU time of 200 pytest tests with `consul_agent` in two clones, each with its own plugin and binary.
 
 usage: fixtures.py CLONE BINARY OLD_CLONE OLD_BINARY
 
-Needs pytest, without an installed fake-consul plugin. Each figure is the best of several rounds.
+Needs pytest, without an installed fake-consul plugin. Each figure is the best of several rounds,
+and includes pytest and the simulation.
 """
 
 import os
 import pathlib
+import resource
 import subprocess
 import sys
 import tempfile
-import time
 
 ROUNDS = 5
 TESTS = """
@@ -26,15 +27,21 @@ def test_reads_a_key(consul_agent, number):
 """
 
 
+def cpu_time():
+    """Counts the processes that have ended. pytest waits for the simulation, so that is included."""
+    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return usage.ru_utime + usage.ru_stime
+
+
 def measure(folder, clone, binary):
     variables = {
         "PYTHONPATH": os.path.abspath(f"{clone}/Integrations/python/src"),
         "FAKE_CONSUL_BINARY": os.path.abspath(binary),
     }
     command = [sys.executable, "-m", "pytest", "-p", "fake_consul.pytest_plugin"]
-    start = time.monotonic()
+    start = cpu_time()
     subprocess.run(command, cwd=folder, env=os.environ | variables, capture_output=True, check=True)
-    return time.monotonic() - start
+    return cpu_time() - start
 
 
 if len(sys.argv) != 5:
@@ -47,4 +54,4 @@ with tempfile.TemporaryDirectory() as folder:
     ]
 
 new, old = map(min, zip(*rounds))
-print(f"200 tests: {new:.2f} s of {old:.2f} s, {new / old:.2f}")
+print(f"200 tests: {new:.2f} s of CPU time, against {old:.2f} s: {new / old:.2f}")

@@ -6,14 +6,14 @@ import json
 import os
 import signal
 import threading
-from urllib.request import Request, urlopen
+from types import SimpleNamespace
+from urllib.request import urlopen
 
 import pytest
 
 import fake_consul
-from fake_consul import FakeConsulError, actions
-
-DENY = 'acl { enabled = true, default_policy = "deny", tokens { initial_management = "root" } }'
+from fake_consul import KV, FakeConsulError, actions
+from fake_consul._http import Response
 
 KV_CALLS = {
     "get": lambda sim: sim.kv.get("color"),
@@ -23,9 +23,10 @@ KV_CALLS = {
     "pop": lambda sim: sim.kv.pop("color", None),
     "clear": lambda sim: sim.kv.clear(),
 }
-AGENT_CALLS = {**KV_CALLS, "register": lambda sim: sim.register("web")}
 ALL_CALLS = {
-    **AGENT_CALLS,
+    **KV_CALLS,
+    "register": lambda sim: sim.register("web"),
+    "sessions": lambda sim: sim.sessions(),
     "leader": lambda sim: sim.leader,
     "agent": lambda sim: sim.agents["c9"],
     "agent or None": lambda sim: sim.agents.get("c9"),
@@ -41,16 +42,8 @@ def each(calls):
     return pytest.mark.parametrize("call", calls.values(), ids=list(calls))
 
 
-def send(url, method="GET", body=None):
-    data = None if body is None else json.dumps(body).encode()
-    request = Request(url, data, {"X-Consul-Token": "root"}, method=method)
-    return json.load(urlopen(request, timeout=30))
-
-
-@pytest.fixture
-def helpers_as_clients(monkeypatch):
-    """Lets wire rules apply to the requests of the helpers."""
-    monkeypatch.setattr("fake_consul._http._USER_AGENT", "a client")
+def send(url):
+    return json.load(urlopen(url, timeout=30))
 
 
 def kill(sim):
@@ -77,32 +70,10 @@ def test_a_key_is_read_from_the_new_leader(seed):
         assert sim.kv.get("color") == b"blue"
 
 
-@each(AGENT_CALLS)
-@pytest.mark.fake_consul(hcl=DENY)
-def test_a_call_without_a_token_raises(consul_agent, call):
-    consul_agent.kv["color"] = "blue"
-    consul_agent.token = ""
-    with pytest.raises(FakeConsulError, match="403 Permission denied|ACLs hide"):
-        call(consul_agent)
-
-
-@pytest.mark.parametrize("anonymous", [False, True])
-@pytest.mark.fake_consul(hcl=DENY)
-def test_keys_are_listed_only_if_acls_hide_none(consul_agent, anonymous):
+@pytest.mark.fake_consul(hcl='acl { enabled = true, default_policy = "deny" }')
+def test_acls_hide_no_key(consul_agent):
     consul_agent.kv.update(color="blue", secret="42")
-    rules = {"Name": "reader", "Rules": 'key "color" { policy = "read" }'}
-    policy = send(f"{consul_agent.url}/v1/acl/policy", "PUT", rules)
-    path = "/00000000-0000-0000-0000-000000000002" if anonymous else ""
-    token = send(
-        f"{consul_agent.url}/v1/acl/token{path}", "PUT", {"Policies": [{"Name": "reader"}]}
-    )
-    consul_agent.token = "" if anonymous else token["SecretID"]
-    with pytest.raises(FakeConsulError, match="ACLs hide"):
-        list(consul_agent.kv)
-
-    rules["Rules"] = 'key_prefix "" { policy = "read" }'
-    send(f"{consul_agent.url}/v1/acl/policy/{policy['ID']}", "PUT", rules)
-    assert list(consul_agent.kv) == ["color", "secret"]
+    assert consul_agent.kv == {"color": b"blue", "secret": b"42"}
 
 
 @each(KV_CALLS)
@@ -115,23 +86,23 @@ def test_a_call_without_a_quorum_raises(consul_agent, call):
         call(consul_agent)
 
 
-@each(AGENT_CALLS)
-@pytest.mark.parametrize("action", [actions.respond(500), actions.reset()], ids=["500", "reset"])
-@pytest.mark.usefixtures("helpers_as_clients")
-def test_a_failed_request_raises(consul_agent, call, action):
-    consul_agent.faults.wire(action, allow_inconclusive=True)
-    with pytest.raises(FakeConsulError):
-        call(consul_agent)
+@each(KV_CALLS)
+def test_a_failed_request_raises(call):
+    sim = SimpleNamespace(kv=KV(lambda *_: Response(500, b"EOF")))
+    with pytest.raises(FakeConsulError, match="500 EOF"):
+        call(sim)
 
 
 @pytest.mark.parametrize("method", ["PUT", "DELETE"])
 @pytest.mark.parametrize("status, body", [(404, "true"), (200, "false")])
-@pytest.mark.usefixtures("helpers_as_clients")
-def test_a_write_that_is_not_confirmed_raises(consul_agent, method, status, body):
-    consul_agent.faults.wire(actions.respond(status, body), method=method, allow_inconclusive=True)
+def test_a_write_that_is_not_confirmed_raises(method, status, body):
+    def respond(sent, *_):
+        return Response(status, body.encode()) if sent == method else Response(200, b"true")
+
+    kv = KV(respond)
     with pytest.raises(FakeConsulError, match=f"{method} /v1/kv/color: {status} {body}"):
-        consul_agent.kv["color"] = "blue"
-        del consul_agent.kv["color"]
+        kv["color"] = "blue"
+        del kv["color"]
 
 
 def test_clear_does_not_stop_at_a_key_that_has_disappeared(consul_agent):
@@ -144,10 +115,9 @@ def test_clear_does_not_stop_at_a_key_that_has_disappeared(consul_agent):
 
 
 @pytest.mark.fake_consul(servers=3, paused=True, allow_inconclusive=True)
-def test_a_request_that_waits_for_a_paused_clock_times_out(consul_agent, monkeypatch):
-    monkeypatch.setattr(fake_consul._cluster, "AGENT_TIMEOUT", 0.1)
+def test_a_request_does_not_wait_for_a_paused_clock(consul_agent):
     consul_agent.faults.crash("followers")
-    with pytest.raises(FakeConsulError, match="did not respond.*timed out.*The clock is paused"):
+    with pytest.raises(FakeConsulError, match="leader"):
         consul_agent.kv.get("color")
 
 
@@ -185,7 +155,7 @@ def test_register_uses_the_first_datacenter(consul_agent):
     consul_agent.register("web")
     assert services(consul_agent, "s1") == ["web"]
     consul_agent.faults.crash("s1")
-    with pytest.raises(FakeConsulError, match="No agent is running in dc1"):
+    with pytest.raises(FakeConsulError, match="s1 is not running"):
         consul_agent.register("db")
 
 

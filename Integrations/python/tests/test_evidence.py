@@ -4,6 +4,7 @@
 import subprocess
 import sys
 from concurrent.futures import Future
+from threading import Event
 
 import consul
 import pytest
@@ -178,10 +179,18 @@ def test_a_rule_is_checked_at_the_end_of_its_simulation():
 
 
 @pytest.mark.parametrize(
-    "condition", [lambda: filter(None, []), Future, lambda: consul.Consul().kv.get("missing")]
+    "condition",
+    [
+        lambda: filter(None, []),
+        lambda: [False, False],
+        lambda: consul.Consul().kv.get("missing"),
+        lambda: consul.Consul().health.service("missing"),
+        Future,
+        Event,
+    ],
 )
 def test_a_condition_that_is_always_true_is_rejected(consul_agent, condition):
-    with pytest.raises(TypeError, match="not a Boolean"):
+    with pytest.raises(TypeError, match="is always true"):
         consul_agent.wait_until(condition)
 
 

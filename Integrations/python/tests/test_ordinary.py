@@ -4,6 +4,8 @@
 from pathlib import Path
 from xml.etree import ElementTree
 
+import pytest
+
 # The reason why each test fails for the broken client.
 REASONS = {
     "discovery": "[8000, 8001] == [8000]",
@@ -19,17 +21,34 @@ REASONS = {
     "watch": "The condition was not met",
     "shared_cluster": "ConnectionResetError",
 }
+ASYNC_REASONS = {
+    "sick_service": "['passing'] == ['critical']",
+    "removed_instance": "The condition was not met",
+    "failing_instance": "The condition was not met",
+    "failover": "[5001] == [5002]",
+    "lock_is_taken": "assert not True",
+    "lost_session": "The condition was not met",
+    "shutdown": "== []",
+    "rival_write": "b'2' == b'11'",
+    "lower_index": "The condition was not met",
+    "last_known_list": "'web' in ()",
+}
 
 
-def test_each_test_gets_the_right_verdicts(pytester):
-    suite = Path(__file__).parent / "ordinary" / "suite.py"
+@pytest.mark.parametrize(
+    "file, reasons",
+    [("suite.py", REASONS), ("async_suite.py", ASYNC_REASONS)],
+    ids=["sync", "async"],
+)
+def test_each_test_gets_the_right_verdicts(pytester, file, reasons):
+    suite = Path(__file__).parent / "ordinary" / file
     result = pytester.runpytest_subprocess(suite, "-p", "no:cacheprovider", "--junitxml=tests.xml")
-    result.assert_outcomes(passed=len(REASONS), failed=len(REASONS), warnings=0)
+    result.assert_outcomes(passed=len(reasons), failed=len(reasons), warnings=0)
 
     failures = {
         case.get("name"): failure.get("message")
         for case in ElementTree.parse("tests.xml").iter("testcase")
         for failure in case.iter("failure")
     }
-    for name, reason in REASONS.items():
+    for name, reason in reasons.items():
         assert reason in failures[f"test_{name}[broken]"]

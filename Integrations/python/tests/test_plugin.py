@@ -53,7 +53,7 @@ def test_a_failure_shows_how_to_repeat_it(pytester):
             "*fake-consul*",
             "Seed 42. Reproduce it with: "
             "pytest 'test_a_failure_shows_how_to_repeat_it.py::test_fails' --sim-seed=42",
-            "Fault: <f1 crash s2>",
+            "Fault: f1 crash s2",
             "Last requests:",
             "*GET /v1/kv/color*200*",
         ]

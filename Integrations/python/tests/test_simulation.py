@@ -61,7 +61,7 @@ def test_instances_respond_and_count_calls_after_a_crash(consul_cluster):
         assert crash.agents == ["web-2"]
         with pytest.raises(URLError):
             urlopen(second.url, timeout=10)
-        consul_cluster.wait_until(lambda: bool(consul_cluster.instances["web-2"].diagnostic))
+        consul_cluster.wait_until(lambda: consul_cluster.instances["web-2"].diagnostic)
         dead = consul_cluster.instances["web-2"]
         assert (dead.process, dead.calls) == ("dead", 1)
         assert dead.diagnostic.startswith("1 call after it died")
@@ -238,7 +238,7 @@ def test_faults_and_actions_are_those_that_the_simulation_describes(consul_agent
     sent = defaultdict(set)
 
     class Listener:
-        def call(self, method, _path, fault=None):
+        def call(self, method, _path, fault=None, **_):
             # After scaling, the helper asks whether the instances could listen.
             if method == "GET":
                 return []
@@ -247,7 +247,8 @@ def test_faults_and_actions_are_those_that_the_simulation_describes(consul_agent
             return {"id": "f1", "kind": fault["kind"], "agents": [], "summary": ""}
 
     for name, method in inspect.getmembers(Faults(Listener()), inspect.ismethod):
-        if not name.startswith("_") and method.__annotations__["return"] == "Fault":
+        is_blocking = not name.startswith("_") and not name.endswith("_async")
+        if is_blocking and method.__annotations__["return"] == "Fault":
             method(**arguments(method))
 
     assert sent == described

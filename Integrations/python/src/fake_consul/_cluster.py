@@ -11,23 +11,30 @@ import sys
 import time
 from abc import ABC, abstractmethod
 from collections.abc import Mapping, Sequence
-from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from datetime import datetime
 from functools import partial
 from typing import Any, Callable, Literal
-from urllib.parse import quote
 
 from . import _environment
+from ._agent import Agent
 from ._certificates import Certificates
 from ._conditions import Condition
 from ._control import Control, HTTPControl, Json, Rejected
-from ._http import Response, request
+from ._http import Response
 from ._process import Process
-from ._values import parse_time
-from ._waiting import require_no_loop
+from ._values import (
+    Duration,
+    duration_text,
+    parse_time,
+    path_text,
+    require_list,
+    require_type,
+    to_seconds,
+)
+from ._waiting import async_form, require_no_loop
 from .clock import Clock
-from .committed import CommittedData
+from .committed import CommittedData, Session, session_from
 from .errors import FakeConsulError, InconclusiveError
 from .faults import Faults
 from .journal import Journal
@@ -35,45 +42,10 @@ from .kv import KV
 
 __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 
-AGENT_TIMEOUT = 60
-"""The timeout of requests to agents, in real seconds."""
-
 _POLL_INTERVAL = 0.02
-_RECOVERY_STEP = 2
-_MAX_RECOVERY_TIME = 600
 
 default_seed: int | None = None
 """The seed from pytest's command line."""
-
-
-@dataclass(frozen=True)
-class Agent:
-    """A simulated agent and its addresses."""
-
-    name: str
-    """The name that faults use: `s1`, `c1`."""
-    datacenter: str
-    is_server: bool
-    address: str = field(hash=False)
-    """Host and port of its HTTP API."""
-    dns: str | None = field(hash=False)
-    """Host and port of its DNS interface."""
-    https_address: str | None = field(default=None, hash=False)
-    """Host and port of its HTTPS API, or `None` if it has none."""
-
-    @property
-    def host(self) -> str:
-        """The IP address of its HTTP API."""
-        return self.address.rpartition(":")[0].strip("[]")
-
-    @property
-    def port(self) -> int:
-        """The port of its HTTP API."""
-        return int(self.address.rpartition(":")[2])
-
-    @property
-    def url(self) -> str:
-        return "http://" + self.address
 
 
 class Agents(dict[str, Agent]):
@@ -155,14 +127,12 @@ class Cluster(ABC):
     committed: CommittedData
     """The data that the first datacenter has committed up to now."""
 
-    _NO_LEADER_ADVICE = "Wait for one with wait_for_leader()."
-
     def __init__(self, control: Control, agents: dict[str, Agent]) -> None:
         self._control = control
         self.agents = agents
         self.faults = Faults(control)
         self.journal = Journal(control)
-        self.kv = KV(self._request_leader, self._token)
+        self.kv = KV(self._request_leader)
         self.committed = CommittedData(self._read_committed)
 
     def committed_in(self, datacenter: str) -> CommittedData:
@@ -206,72 +176,112 @@ class Cluster(ABC):
         tags: Sequence[str] = (),
         meta: Mapping[str, str] | None = None,
         status: str = "passing",
+        output: str | None = None,
+        agent: str | Agent | None = None,
+        datacenter: str | None = None,
     ) -> str:
-        """Registers an instance whose check is `passing`, `warning` or `critical`. Returns its ID.
+        """Registers an instance, or replaces the one with the same ID. Returns the ID.
 
         The default ID consists of the name, the address and the port, such as `web-8000`. So
-        another address or port is another instance. A call with a known ID replaces that instance.
+        another address or port is another instance. The `status` of its check is `passing`,
+        `warning` or `critical`, or `none` for an instance without a check.
 
-        It uses the first running client agent of the first datacenter, or else the first running
-        server. As in Consul, the agent accepts the service without a leader, and syncs it later.
+        A new instance belongs to `agent`, such as `"c2"`. The default is the first running client
+        agent of the datacenter, or else its first running server. As in Consul, the agent accepts
+        the instance without a leader, and syncs it later.
         """
-        if isinstance(tags, str):
-            raise TypeError(f"tags must be a list, such as [{tags!r}].")
-
-        service_id = id or "-".join(str(part) for part in (name, address, port) if part)
+        require_list(tags, "tags")
         service = {
-            "Name": name,
-            "ID": service_id,
-            "Port": port,
-            "Address": address,
-            "Tags": list(tags),
-            "Meta": dict(meta or {}),
-            "Check": {"TTL": "87600h", "Status": status},
+            "name": name,
+            "id": id,
+            "port": port,
+            "address": address,
+            "tags": tags,
+            "meta": meta,
+            "status": status,
+            "output": output,
+            "agent": agent,
+            "datacenter": datacenter,
         }
+        return str(self._control.call("POST", "/services", service, waits="register")["id"])
 
-        def attempt() -> Response:
-            agent = self._running_agent()
-            response = self._request(
-                agent, "PUT", "/v1/agent/service/register", json.dumps(service)
-            )
-            if response.status != 200:
-                return response
+    def set_health(
+        self,
+        id: str,
+        status: str,
+        *,
+        output: str | None = None,
+        agent: str | Agent | None = None,
+        datacenter: str | None = None,
+    ) -> None:
+        """Makes any instance `passing`, `warning` or `critical`, also one of your application.
 
-            # An agent only saves a reported status, and ignores the initial one of a known check.
-            path = "/v1/agent/check/update/service:" + quote(service_id)
-            return self._request(agent, "PUT", path, json.dumps({"Status": status}))
+        Its probes and heartbeats no longer change the status, until it registers again, its agent
+        restarts, or you pass `auto`. If several instances have the ID, name the `agent` or the
+        `datacenter`. Raises `FakeConsulError` if no instance has it.
+        """
+        health = {"status": status, "output": output, "node": agent, "datacenter": datacenter}
+        self._control.call("PUT", "/health/" + path_text(id, "The ID"), health, waits="set_health")
 
-        code, body, _ = self._until_available(attempt)
-        if code != 200:
-            raise FakeConsulError(
-                f"{name} was not registered: {code} {body.decode(errors='replace')}"
-            )
-        return service_id
+    def deregister(
+        self, id: str, *, agent: str | Agent | None = None, datacenter: str | None = None
+    ) -> None:
+        """Removes any instance. The arguments select it as those of `set_health` do."""
+        path, place = (
+            "/services/" + path_text(id, "The ID"),
+            {"node": agent, "datacenter": datacenter},
+        )
+        self._control.call("DELETE", path, query=place, waits="deregister")
+
+    def hold_lock(
+        self,
+        key: str,
+        value: str | bytes | None = None,
+        *,
+        name: str | None = None,
+        flags: int | None = None,
+        lock_delay: Duration | None = None,
+        datacenter: str | None = None,
+    ) -> str:
+        """Acquires a key's lock with a new session, as a rival would. Returns the session's ID.
+
+        The session never expires, and `end_session` releases the lock. By default, the key keeps
+        its value, and there is no lock-delay. Raises `FakeConsulError` if the lock is not free.
+        """
+        lock = {
+            "key": key,
+            "value": value,
+            "name": name,
+            "flags": flags,
+            "lock_delay": duration_text(lock_delay),
+            "datacenter": datacenter,
+        }
+        return str(self._control.call("POST", "/locks", lock, waits="hold_lock")["id"])
+
+    def end_session(self, session: str | Session) -> None:
+        """Invalidates a session of any datacenter, with its lock-delay. Raises if there is none."""
+        id = session.id if isinstance(session, Session) else session
+        path = "/sessions/" + path_text(id, "The session's ID")
+        self._control.call("DELETE", path, waits="end_session")
+
+    def sessions(self, *, datacenter: str | None = None) -> list[Session]:
+        """Returns the sessions and their locks, oldest first. It works without a leader."""
+        found = self._control.call("GET", "/sessions", query={"datacenter": datacenter})
+        return [session_from(fields) for fields in found]
+
+    register_async = async_form(register)
+    set_health_async = async_form(set_health)
+    deregister_async = async_form(deregister)
+    hold_lock_async = async_form(hold_lock)
+    end_session_async = async_form(end_session)
 
     @abstractmethod
     def _read_committed(self, **query: str | bool) -> Json:
         """Returns the committed keys, instances and sessions that the query selects."""
 
     @abstractmethod
-    def _token(self) -> str:
-        """Returns the ACL token for the requests of `kv` and `register`."""
-
-    def _until_available(self, request: Callable[[], Response]) -> Response:
-        """Sends a request of `kv` or `register`. A simulation test repeats it in an outage."""
-        return request()
-
-    def _clock_hint(self) -> str:
-        return ""
-
-    def _running_agent(self) -> Agent:
-        datacenter = next(iter(self.agents.values())).datacenter
-        local = (agent for agent in self.agents.values() if agent.datacenter == datacenter)
-        for agent in sorted(local, key=lambda agent: agent.is_server):
-            # Request each agent by name, because `cluster()` summarizes large clusters.
-            (state,) = self._control.call("GET", "/cluster", query={"agents": agent.name})["agents"]
-            if state["process"] == "running":
-                return agent
-        raise FakeConsulError(f"No agent is running in {datacenter}.")
+    def _request_leader(self, method: str, target: str, body: bytes | None, waits: str) -> Response:
+        """Sends a request of `kv`, whose method `waits` has an async form."""
 
     def _ready_leader(self) -> str | None:
         found = self._leader()
@@ -290,26 +300,6 @@ class Cluster(ABC):
         # A deposed leader considers itself the leader until it learns of the new term.
         return max(leaders, key=lambda agent: agent["raft"]["term"], default=None)
 
-    def _request_leader(self, method: str, target: str, body: str | bytes | None) -> Response:
-        def attempt() -> Response:
-            if (leader := self._leader()) is None:
-                raise FakeConsulError(f"There is no leader. {self._NO_LEADER_ADVICE}")
-            return self._request(self.agents[leader["name"]], method, target, body)
-
-        return self._until_available(attempt)
-
-    def _request(
-        self, agent: Agent, method: str, target: str, body: str | bytes | None
-    ) -> Response:
-        try:
-            return request(
-                agent.address, method, target, body, timeout=AGENT_TIMEOUT, token=self._token()
-            )
-        except OSError as error:
-            raise FakeConsulError(
-                f"{method} {target}: {agent.name} did not respond ({error}).{self._clock_hint()}"
-            ) from None
-
 
 class FakeConsul(Cluster):
     """A running simulation of one agent or a cluster, from `fake_consul.start()` or a fixture."""
@@ -322,7 +312,7 @@ class FakeConsul(Cluster):
     They have no ACL token.
     """
     token: str
-    """The management token, which `kv` and `register` use. It is empty without ACLs."""
+    """The management token. It is empty without ACLs."""
     seed: int
     """The random seed. The same seed and the same calls produce the same run."""
     clock: Clock
@@ -342,7 +332,7 @@ class FakeConsul(Cluster):
         self.token = self._process.token
         self.environment = self._process.environment
         self.address = self.environment["CONSUL_HTTP_ADDR"]
-        control = HTTPControl(self.environment["CONSUL_SIM_ADDR"], self._process)
+        control = self._http = HTTPControl(self.environment["CONSUL_SIM_ADDR"], self._process)
         super().__init__(control, Agents(control, self._process.ready["agents"]))
         self.faults._allow_inconclusive = allow_inconclusive
         self.clock = Clock(control)
@@ -363,6 +353,23 @@ class FakeConsul(Cluster):
         return "http://" + self.address
 
     @property
+    def dns_address(self) -> str:
+        """Host and port of the same agent's DNS interface. Raises if DNS is disabled."""
+        if (address := self._default_agent.dns) is None:
+            raise FakeConsulError("The simulation doesn't serve DNS, because ports.dns is -1.")
+        return address
+
+    @property
+    def dns_port(self) -> int:
+        """The port of `dns_address`."""
+        return int(self.dns_address.rpartition(":")[2])
+
+    @property
+    def datacenter(self) -> str:
+        """The name of the same agent's datacenter."""
+        return self._default_agent.datacenter
+
+    @property
     def https_url(self) -> str:
         """The URL of the same agent's HTTPS API. Raises `FakeConsulError` if it has none."""
         if (address := self._default_agent.https_address) is None:
@@ -380,22 +387,24 @@ class FakeConsul(Cluster):
     def _default_agent(self) -> Agent:
         return next(agent for agent in self.agents.values() if agent.address == self.address)
 
-    def wait_until(self, condition: Callable[[], object], timeout: float = 30) -> None:
+    def wait_until(self, condition: Callable[[], object], timeout: Duration = 30) -> None:
         """Waits until the condition is true. Raises `TimeoutError` after `timeout` real seconds.
 
-        The condition returns a Boolean. A failed assertion, a `KeyError` and an `IndexError` count
-        as false, so `lambda: sim.kv["done"] == b"1"` waits for the key. On a running asyncio loop,
-        this raises `FakeConsulError`: use `wait_until_async`.
+        The condition's result counts as in an `if`. A failed assertion, a `KeyError` and an
+        `IndexError` count as false, so `lambda: sim.kv["done"] == b"1"` waits for the key. On a
+        running asyncio loop, this raises `FakeConsulError`: use `wait_until_async`.
         """
         require_no_loop("wait_until")
-        checked, end = Condition(condition, waits=True), time.monotonic() + timeout
+        checked, end = Condition(condition, waits=True), time.monotonic() + to_seconds(timeout)
         while not checked.is_true("Use `await wait_until_async(...)`."):
-            self._require_time_left(end, timeout, checked.error)
+            self._require_time_left(end, timeout, checked)
             time.sleep(_POLL_INTERVAL)
 
-    async def wait_until_async(self, condition: Callable[[], object], timeout: float = 30) -> None:
+    async def wait_until_async(
+        self, condition: Callable[[], object], timeout: Duration = 30
+    ) -> None:
         """Like `wait_until`, but lets other asyncio tasks run. The condition may be `async`."""
-        checked, end = Condition(condition, waits=True), time.monotonic() + timeout
+        checked, end = Condition(condition, waits=True), time.monotonic() + to_seconds(timeout)
         while True:
             result = checked.start()
             if not isinstance(result, bool):
@@ -403,39 +412,38 @@ class FakeConsul(Cluster):
                 try:
                     result = await asyncio.wait_for(checked.finish(result), limit)
                 except asyncio.TimeoutError:
-                    self._require_time_left(end, timeout, checked.error)
+                    self._require_time_left(end, timeout, checked)
                     raise  # It is the condition's own timeout.
             if result:
                 return
 
-            self._require_time_left(end, timeout, checked.error)
+            self._require_time_left(end, timeout, checked)
             await asyncio.sleep(_POLL_INTERVAL)
 
-    def wait_for_leader(self, timeout: float = 30) -> str:
+    def wait_for_leader(self, timeout: Duration = 30) -> str:
         """Waits until there is a leader that has replayed its log, and returns its name.
 
         On a running asyncio loop, it raises `FakeConsulError`: use `wait_for_leader_async`.
         """
         require_no_loop("wait_for_leader")
-        end = time.monotonic() + timeout
+        end = time.monotonic() + to_seconds(timeout)
         while not (leader := self._ready_leader()):
             self._require_time_left(end, timeout)
             time.sleep(_POLL_INTERVAL)
         return leader
 
-    async def wait_for_leader_async(self, timeout: float = 30) -> str:
+    async def wait_for_leader_async(self, timeout: Duration = 30) -> str:
         """Like `wait_for_leader`, but lets other asyncio tasks run."""
-        end = time.monotonic() + timeout
+        end = time.monotonic() + to_seconds(timeout)
         while not (leader := self._ready_leader()):
             self._require_time_left(end, timeout)
             await asyncio.sleep(_POLL_INTERVAL)
         return leader
 
     def reset(self) -> None:
-        """Restarts with the same seed: no data, no faults, and a running clock."""
-        self._control.call("POST", "/reset", {})
-        self.faults._injected.clear()
+        """Restarts with the same seed: no data, no faults, and a clock that runs in real time."""
         self.clock.resume()
+        self._control.call("POST", "/reset", {})
 
     def stop(self) -> None:
         """Stops the simulation, and restores the environment variables."""
@@ -459,72 +467,50 @@ class FakeConsul(Cluster):
         if self._certificates:
             self._certificates.remove()
 
-    def _require_evidence(self, first_fault: int = 0) -> None:
+    def _require_evidence(self) -> None:
         """Raises if the process has died, or a fault has had no effect."""
         if self._process.has_died:
             raise FakeConsulError(f"The simulation exited unexpectedly. {self._process.explain()}")
-        if gap := self.faults._first_gap(first_fault):
+        if self._process.is_running and (gap := self.faults._gap()):
             raise InconclusiveError(
                 f"INCONCLUSIVE: {gap}. To accept that, pass allow_inconclusive=True to the marker "
                 "fake_consul, or to start()."
             )
 
     def _describe(self) -> str:
-        """Returns the active faults and the last requests, for the report of a failure."""
+        """Returns the faults, requests, failing checks and log lines for a failure's report."""
         try:
-            lines = [f"Fault: {fault!r}" for fault in self.faults.active()]
-            requests = [f"  {request}" for request in self.journal.requests(limit=10)]
+            return str(self._control.call("GET", "/test/report")["text"])
         except FakeConsulError as error:
             return str(error)
-        return "\n".join([*lines, "Last requests:" if requests else "No requests", *requests])
-
-    def _recover(self) -> None:
-        """Advances the clock until the cluster works, and can survive the next crash."""
-        for _ in range(_MAX_RECOVERY_TIME // _RECOVERY_STEP):
-            if self._has_recovered():
-                return
-            self.clock.advance(_RECOVERY_STEP, heartbeats="keep")
-        raise FakeConsulError(
-            "The shared cluster has not recovered from the faults of an earlier test. "
-            "Give that test its own cluster."
-        )
-
-    def _has_recovered(self) -> bool:
-        # A server that was down returns without its vote.
-        servers = (agent for agent in self.cluster()["agents"] if agent.get("raft"))
-        if not self._ready_leader() or not all(server["voter"] for server in servers):
-            return False
-
-        # An agent holds the request while it knows no leader.
-        with suppress(OSError):
-            target = "/v1/catalog/nodes?consistent"
-            return request(self.address, "GET", target, None, timeout=1).status == 200
-        return False
 
     def _require_time_left(
-        self, end: float, timeout: float, cause: Exception | None = None
+        self, end: float, timeout: Duration, condition: Condition | None = None
     ) -> None:
         self._process.require_running()
-        if time.monotonic() >= end:
-            message = f"The condition was not met within {timeout}s.{self._clock_hint()}"
-            raise TimeoutError(message) from cause
+        if time.monotonic() < end:
+            return
 
-    def _clock_hint(self) -> str:
-        is_paused = self._control.call("GET", "/clock")["mode"] == "paused"
-        return " The clock is paused." if is_paused else ""
+        message = f"The condition was not met within {duration_text(timeout)}."
+        if condition and condition.has_returned_none:
+            message += " It returned None."
+        if self._control.call("GET", "/clock")["mode"] == "paused":
+            message += " The clock is paused."
+        raise TimeoutError(message) from (condition.error if condition else None)
 
     def _read_committed(self, **query: str | bool) -> Json:
         data: Json = self._control.call("GET", "/committed", query=query)
         return data
 
-    def _token(self) -> str:
-        return self.token
+    def _request_leader(self, method: str, target: str, body: bytes | None, waits: str) -> Response:
+        return self._http.request(method, "/sim/v1/leader" + target, body, waits)
 
 
 def start(
     *,
     servers: int | None = None,
     clients: int | None = None,
+    datacenter: str | None = None,
     datacenters: Mapping[str, int | str] | None = None,
     from_: str | os.PathLike[str] | None = None,
     instances: Mapping[str, int] | None = None,
@@ -532,6 +518,7 @@ def start(
     seed: int | None = None,
     acl: Literal["deny", "allow"] | None = None,
     seed_data: str | os.PathLike[str] | None = None,
+    port: int | None = None,
     https: bool = False,
     hcl: str | None = None,
     paused: bool = False,
@@ -549,6 +536,7 @@ def start(
     crash doesn't disconnect it. Use `clients` to get more client agents, or none.
 
     - `servers`: by default 1, or as many as your production files expect.
+    - `datacenter`: the datacenter's name. The default is `dc1`.
     - `datacenters`: replaces `servers` and `clients`. `{"dc1": 3, "dc2": "3+1"}` has three servers
       in each datacenter, and a client agent in dc2.
     - `from_`: a snapshot, a topology file or the URL of an agent. The simulation is then a copy
@@ -560,6 +548,7 @@ def start(
     - `acl`: enables ACLs with this default policy. Your code is anonymous until you give it a token
       from `token_for`, or the management token `token`.
     - `seed_data`: a folder with the keys, services and ACLs to start with.
+    - `port`: a fixed port for `address`, such as 8500. Such tests can't run in parallel.
     - `https`: every agent also serves HTTPS. Give your client `https_url` and `ca_file`.
     - `hcl`: settings for all agents, such as `'session_ttl_min = "1s"'`.
     - `paused`: starts with the clock paused.
@@ -574,33 +563,61 @@ def start(
         )
 
     flags = cluster_flags(
-        "-sim-", 1, servers, clients, datacenters, from_, instances, consul_version, acl, hcl
+        "-sim-",
+        default_servers=1,
+        servers=servers,
+        clients=clients,
+        datacenter=datacenter,
+        datacenters=datacenters,
+        from_=from_,
+        instances=instances,
+        consul_version=consul_version,
+        acl=acl,
+        hcl=hcl,
+        options=options,
     )
+    own_flags = []
     if seed_data is not None:
-        flags.append(f"-sim-seed-data={os.fspath(seed_data)}")
+        own_flags.append(f"-sim-seed-data={os.fspath(seed_data)}")
+    if port is not None:
+        own_flags.append(f"-sim-port={port}")
     if paused:
-        flags.append("-sim-paused")
+        own_flags.append("-sim-paused")
     if seed is None:
         seed = secrets.randbelow(2**32) if default_seed is None else default_seed
 
-    simulation = FakeConsul([*flags, *options], seed, https, allow_inconclusive)
+    simulation = FakeConsul([*own_flags, *flags], seed, https, allow_inconclusive)
     _environment.export(simulation)
     return simulation
 
 
 def cluster_flags(
     prefix: str,
+    *,
     default_servers: int,
     servers: int | None,
     clients: int | None,
+    datacenter: str | None,
     datacenters: Mapping[str, int | str] | None,
     from_: str | os.PathLike[str] | None,
     instances: Mapping[str, int] | None,
     consul_version: str | None,
     acl: str | None,
     hcl: str | None,
+    options: Sequence[str],
 ) -> list[str]:
     """Returns the flags for these arguments of `start`. `prefix` depends on the command."""
+    require_list(options, "options")
+    for name, value, kind, example in [
+        ("datacenter", datacenter, str, 'text, such as "eu"'),
+        ("datacenters", datacenters, Mapping, 'a dictionary, such as {"dc1": 3, "dc2": 1}'),
+        ("instances", instances, Mapping, 'a dictionary, such as {"web": 3}'),
+        ("consul_version", consul_version, str, 'text, such as "1.20"'),
+        ("hcl", hcl, str, "text"),
+    ]:
+        if value is not None:
+            require_type(value, kind, f"{name} must be {example}")
+
     values: dict[str, object] = {"consul-version": consul_version, "acl": acl}
     if datacenters is not None:
         values["datacenters"] = ",".join(f"{name}={size}" for name, size in datacenters.items())
@@ -613,9 +630,11 @@ def cluster_flags(
         values["instances"] = ",".join(f"{name}={count}" for name, count in instances.items())
 
     flags = [f"{prefix}{name}={value}" for name, value in values.items() if value is not None]
+    if datacenter is not None:
+        flags += ["-hcl", f"datacenter = {json.dumps(datacenter)}"]
     if hcl is not None:
         flags += ["-hcl", hcl]
-    return [*flags, default_size_flag(default_servers)]
+    return [*flags, default_size_flag(default_servers), *map(str, options)]
 
 
 def default_size_flag(servers: int) -> str:

@@ -3,16 +3,27 @@
 
 from __future__ import annotations
 
+import asyncio
 import inspect
+import queue
 import reprlib
+import threading
+from collections.abc import AsyncIterator, Iterator
+from concurrent.futures import Future
 from types import TracebackType
 from typing import Any, Callable
 
 __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 
+# These are true in any state.
+_PENDING = (Future, threading.Event, threading.Thread, queue.Queue, asyncio.Event, asyncio.Queue)
+
 
 class Condition:
-    """A function that returns a Boolean. A failed assertion counts as false."""
+    """A function whose result counts as in an `if`. A failed assertion counts as false."""
+
+    has_returned_none = False
+    """True if the last result was `None`, as that of a function without `return` is."""
 
     error: Exception | None = None
     """The exception that has last made the condition false, if any."""
@@ -37,14 +48,16 @@ class Condition:
 
     @property
     def detail(self) -> str:
-        """The error, as the end of a message."""
+        """Why the condition was false, as the end of a message."""
+        if self.has_returned_none:
+            return ": the condition returned None"
         text = repr(self.error) if isinstance(self.error, LookupError) else str(self.error or "")
         text = text[:4000].encode(errors="replace").decode()
         return text and f": {text}"
 
     def start(self) -> Any:
         """Returns a Boolean, or an awaitable to pass to `finish`."""
-        self.error = None
+        self.error, self.has_returned_none = None, False
         try:
             result = self._function()
         except self._false_errors as error:
@@ -71,20 +84,29 @@ class Condition:
         return False
 
     def _read(self, result: object) -> bool:
-        # NumPy has its own type.
-        if type(result).__name__ in ("bool", "bool_"):
-            return bool(result)
-
-        advice = "Return a comparison, all(...), any(...) or bool(...)."
-        if result is None:
-            advice = "Return True or False on every path, also after assertions."
-        elif callable(result):
-            advice = "Call it."
-        raise self._wrong_result(reprlib.repr(result), advice)
+        if advice := _advice_if_always_true(result):
+            raise self._wrong_result(reprlib.repr(result), advice)
+        self.has_returned_none = result is None
+        return bool(result)
 
     def _wrong_result(self, result: str, advice: str) -> TypeError:
-        error = TypeError(f"The condition returned {result}, not a Boolean. {advice}")
+        error = TypeError(f"The condition returned {result}, which is always true. {advice}")
         return error.with_traceback(self._origin)
+
+
+def _advice_if_always_true(result: object) -> str | None:
+    if callable(result):
+        return "Call it."
+    if isinstance(result, (Iterator, AsyncIterator)):
+        return "Return all(...), any(...) or list(...)."
+    if isinstance(result, _PENDING):
+        return "Return its state, such as done() or is_set()."
+    if isinstance(result, (list, set)) and any(item is False for item in result):
+        return "Return all(...), any(...) or len(...)."
+    # Consul's clients return a missing key as (index, None).
+    if type(result) is tuple and not all(result):
+        return "Return one of its items."
+    return None
 
 
 def _discard(value: object) -> None:

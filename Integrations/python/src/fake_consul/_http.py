@@ -15,26 +15,22 @@ _USER_AGENT = "fake-consul-helper"
 class Response(NamedTuple):
     status: int
     body: bytes
-    headers: http.client.HTTPMessage
 
 
 def request(
     address: str,
     method: str,
     target: str,
-    body: str | bytes | None,
-    *,
+    body: bytes | None,
+    headers: dict[str, str],
     timeout: float,
-    token: str = "",
-    token_header: str = "X-Consul-Token",
 ) -> Response:
     """Returns the response. Raises `OSError` if there is none within `timeout` seconds."""
     connection = http.client.HTTPConnection(address, timeout=timeout)
     try:
-        data = body.encode() if isinstance(body, str) else body
-        connection.request(method, target, data, {token_header: token, "User-Agent": _USER_AGENT})
+        connection.request(method, target, body, {**headers, "User-Agent": _USER_AGENT})
         response = connection.getresponse()
-        return Response(response.status, response.read(), response.headers)
+        return Response(response.status, response.read())
     except http.client.HTTPException as error:
         raise ConnectionError(repr(error)) from error
     finally:

@@ -103,18 +103,22 @@ class Process:
                 raise
 
     @property
+    def is_running(self) -> bool:
+        return self._process.poll() is None
+
+    @property
     def has_died(self) -> bool:
         """True if the process has exited without a call to `stop()`."""
-        return not self._stopped and self._process.poll() is not None
+        return not self._stopped and not self.is_running
 
     def require_running(self) -> None:
         """Raises if the process has exited. Another simulation may have its ports by now."""
-        if self._process.poll() is not None:
+        if not self.is_running:
             raise FakeConsulError(f"The simulation is not responding. {self.explain()}")
 
     def explain(self) -> str:
         """Describes whether the process is running, or else its exit status and last log lines."""
-        if self._process.poll() is None:
+        if self.is_running:
             return "Its process is running."
         return f"Its process exited with status {self._process.returncode}: {self.log_tail()}"
 

@@ -59,6 +59,7 @@ def simulate(
     regressions: Sequence[str] = (),
     servers: int | None = None,
     clients: int | None = None,
+    datacenter: str | None = None,
     datacenters: Mapping[str, int | str] | None = None,
     from_: str | os.PathLike[str] | None = None,
     instances: Mapping[str, int] | None = None,
@@ -118,7 +119,18 @@ def simulate(
 
     framework = _framework or _default_framework(body)
     flags = cluster_flags(
-        "-", 3, servers, clients, datacenters, from_, instances, consul_version, acl, hcl
+        "-",
+        default_servers=3,
+        servers=servers,
+        clients=clients,
+        datacenter=datacenter,
+        datacenters=datacenters,
+        from_=from_,
+        instances=instances,
+        consul_version=consul_version,
+        acl=acl,
+        hcl=hcl,
+        options=options,
     )
     seeds = list(seeds)
     hash_seed = _INHERITED.get("PYTHONHASHSEED", "")
@@ -137,7 +149,7 @@ def simulate(
     allowlist = Allowlist(allow_outside, hosts or {})
     new_run = partial(Run, hosts=hosts or {}, allowlist=allowlist)
     run = partial(_run_once, body, new_run, time_limit=time_limit, travel=_time_machine().travel)
-    plan = Plan(framework, [*flags, *options], begin, partial(overrides.install, _INHERITED), run)
+    plan = Plan(framework, flags, begin, partial(overrides.install, _INHERITED), run)
 
     share_state = not parallel or allow_outside
     variables = {*os.environ, *framework.environment}

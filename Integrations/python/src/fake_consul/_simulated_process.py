@@ -7,7 +7,7 @@ import sys
 from pathlib import Path
 from typing import Any, Callable
 
-from ._cluster import Agent
+from ._agent import Agent
 from ._virtual.current import current_run
 from ._virtual.failures import users_place
 from ._virtual.incarnation import Incarnation

@@ -15,13 +15,14 @@ from dataclasses import replace
 from functools import partial
 from typing import Any, Callable, Literal, TypeVar
 
-from ._cluster import Agent, Cluster
+from ._agent import Agent
+from ._cluster import Cluster
 from ._conditions import Condition
-from ._control import Json, Rejected
+from ._control import Json, NotFound, Rejected
 from ._eventually import Eventually
-from ._http import Response
+from ._http import Response, request
 from ._simulated_process import Process
-from ._values import duration_text, kind_list
+from ._values import Duration, as_list, duration_text, to_seconds
 from ._virtual.current import current_process
 from ._virtual.failures import CallSite, Failure
 from ._virtual.interpreter import Context
@@ -37,9 +38,10 @@ __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 
 T = TypeVar("T")
 
-# The virtual seconds for which `kv` and `register` wait for a working cluster.
+# The virtual seconds for which `kv` waits for a working cluster.
 _HELPER_TIMEOUT = 180
 _HELPER_INTERVAL = 0.5
+_REQUEST_TIMEOUT = 60
 _NOT_ASYNC = "Let it read your code's state or sim.committed, without awaiting."
 
 
@@ -52,8 +54,6 @@ class Simulation(Cluster):
     """The servers of all datacenters."""
     clients: list[Agent]
     """The client agents of all datacenters."""
-
-    _NO_LEADER_ADVICE = f"None was elected within {_HELPER_TIMEOUT}s, so undo your faults first."
 
     def __init__(self, run: Run) -> None:
         agents = [_agent(fields) for fields in run.agents.values()]
@@ -168,14 +168,14 @@ class Simulation(Cluster):
         name: str,
         condition: Callable[[], object],
         *,
-        tolerance: float = 0,
+        tolerance: Duration = 0,
         showing: Callable[[], object] | None = None,
     ) -> None:
         """Fails the run as soon as the condition is false or raises.
 
         From now on, it is checked whenever a task or a thread waits, after every event, and every
-        second. It must not sleep or send requests. Like every condition, it returns a Boolean, and
-        a failed assertion counts as false. It runs on the test's thread.
+        second. It must not sleep or send requests. As with every condition, its result counts as
+        in an `if`, and a failed assertion counts as false. It runs on the test's thread.
 
         After a violation, the report shows the result of `showing`, such as `lambda: leaders`.
 
@@ -184,6 +184,7 @@ class Simulation(Cluster):
         If the test returns while the condition is false, the run continues until it is true or the
         tolerance has passed. Raises `ValueError` if the tolerance is negative or not finite.
         """
+        tolerance = to_seconds(tolerance)
         if not 0 <= tolerance < math.inf:
             raise ValueError("The tolerance must be finite, and must not be negative.")
 
@@ -237,16 +238,16 @@ class Simulation(Cluster):
             self._scheduler.abort(FakeConsulError(message))
 
     def _fail(self, failure: Failure, condition: Condition) -> None:
+        failure = replace(failure, message=failure.message + condition.detail)
         if error := condition.error:
-            message = failure.message + condition.detail
-            failure = replace(failure, message=message, traceback=error.__traceback__)
+            failure = replace(failure, traceback=error.__traceback__)
         # A condition that reads the wrong copy fails in every run.
         if self._run.description["first"] and (hint := self._unobserved_copies()):
             failure = replace(failure, message=f"{failure.message}\n{hint}")
         self._scheduler.end(failure)
 
     def _on_return(self) -> None:
-        if gap := self.faults._first_gap():
+        if gap := self.faults._gap():
             self._run.gaps.append(gap)
         # This is no gap, because the test may have imported only a constant.
         if self._run.invariants and (hint := self._unobserved_copies()):
@@ -270,7 +271,7 @@ class Simulation(Cluster):
         self._scheduler.checks.append(check)
         self._scheduler.check()
 
-    def eventually(self, name: str, condition: Callable[[], object], *, within: float) -> Any:
+    def eventually(self, name: str, condition: Callable[[], object], *, within: Duration) -> Any:
         """Waits until the condition is true, and fails the run after `within` virtual seconds.
 
         The condition is checked after every event. It may be `async`, or send requests; then it is
@@ -278,7 +279,7 @@ class Simulation(Cluster):
         await the result. Elsewhere, the call blocks.
         """
         self._run.require_inside()
-        site = CallSite()
+        site, within = CallSite(), to_seconds(within)
         checked = Condition(condition, site.traceback, waits=True)
         failure = site.failure(f'"{name}" was still false after {within:g}s')
         gap = site.describe(f'"{name}"') + " was never true: await it in the test"
@@ -286,7 +287,7 @@ class Simulation(Cluster):
         return self._required(gap, wait.on_loop if running_loop() else wait.blocking)
 
     def random_faults(
-        self, *kinds: str | Json, without: Iterable[str | Json] = (), seconds: float
+        self, *kinds: str | Json, without: Iterable[str | Json] = (), seconds: Duration
     ) -> Any:
         """Injects faults that the search picks for some virtual seconds, and then undoes them.
 
@@ -296,19 +297,21 @@ class Simulation(Cluster):
         half-open at the end, it returns only when that query is overdue.
         """
         self._run.require_inside()
+        duration = to_seconds(seconds)
         fault = {
             "kind": "random_faults",
             "kinds": kinds or ["defaults"],
-            "without": kind_list(without),
-            "for": duration_text(seconds),
+            "without": as_list(without),
+            "for": duration_text(duration),
         }
 
         async def play() -> None:
             schedule = self._run.change("random_faults", fault=fault)["id"]
             try:
-                await asyncio.sleep(seconds)
+                await asyncio.sleep(duration)
             finally:
-                self._run.undo(schedule)
+                with suppress(NotFound):
+                    self._run.call("DELETE", f"/faults/{schedule}")
             if recovery := self._run.change("recovery")["duration"]:
                 self._run.extend_time_limit(recovery)
                 await asyncio.sleep(recovery / SECOND)
@@ -330,20 +333,34 @@ class Simulation(Cluster):
             run_on_new_loop(result)
         self._run.gaps.remove(gap)
 
-    def _until_available(self, request: Callable[[], Response]) -> Response:
+    def _request_leader(self, method: str, target: str, body: bytes | None, waits: str) -> Response:
+        """Repeats the request during an outage, because a test can't know its random faults."""
         end = self._scheduler.now + _HELPER_TIMEOUT * SECOND
         while self._scheduler.now < end:
             with suppress(FakeConsulError):
-                if (response := request()).status < 500 and response.status != 429:
+                response = self._request_once(method, target, body)
+                if response.status < 500 and response.status != 429:
                     return response
             self._scheduler.sleep(_HELPER_INTERVAL)
-        return request()
+        return self._request_once(method, target, body)
+
+    def _request_once(self, method: str, target: str, body: bytes | None) -> Response:
+        if (leader := self.leader) is None:
+            raise FakeConsulError(
+                f"There is no leader. None was elected within {_HELPER_TIMEOUT}s, "
+                "so undo your faults first."
+            )
+
+        address = self.agents[leader].address
+        headers = {"X-Consul-Token": self._run.description["helper_token"]}
+        try:
+            return request(address, method, target, body, headers, _REQUEST_TIMEOUT)
+        except OSError as error:
+            message = f"{method} {target}: {leader} did not respond ({error})."
+            raise FakeConsulError(message) from None
 
     def _read_committed(self, **query: str | bool) -> Json:
         return self._run.committed(**query)
-
-    def _token(self) -> str:
-        return str(self._run.description["helper_token"])
 
 
 def _checked(main: Callable[[Process], object]) -> Callable[[Process], object]:

@@ -5,14 +5,21 @@ from __future__ import annotations
 
 import asyncio
 import threading
+from collections.abc import Coroutine
 from concurrent.futures import Future
-from typing import Callable, TypeVar
+from functools import partial, wraps
+from typing import TYPE_CHECKING, Any, Callable, TypeVar
 
 from .errors import FakeConsulError
 
 __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 
 T = TypeVar("T")
+
+if TYPE_CHECKING:
+    from typing_extensions import ParamSpec
+
+    P = ParamSpec("P")
 
 
 def running_loop() -> asyncio.AbstractEventLoop | None:
@@ -25,10 +32,28 @@ def running_loop() -> asyncio.AbstractEventLoop | None:
 def require_no_loop(method: str) -> None:
     """Raises if a blocking call to this method would stop an event loop."""
     if running_loop():
-        raise FakeConsulError(
-            f"{method}() would block the running event loop, so your tasks would miss what happens "
-            f"meanwhile. Use `await {method}_async(...)`."
-        )
+        raise blocks_loop(method)
+
+
+def blocks_loop(method: str) -> FakeConsulError:
+    return FakeConsulError(
+        f"{method}() would block the running event loop, so your tasks would miss what happens "
+        f"meanwhile. Use `await {method}_async(...)`."
+    )
+
+
+def async_form(function: Callable[P, T]) -> Callable[P, Coroutine[Any, Any, T]]:
+    """Returns a coroutine function that calls a blocking function on another thread."""
+
+    @wraps(function)
+    async def call(*arguments: P.args, **keywords: P.kwargs) -> T:
+        return await in_background(partial(function, *arguments, **keywords))
+
+    call.__name__ += "_async"
+    # The pytest plugin recognizes this name in the warning about a missing `await`.
+    call.__qualname__ = f"fake_consul.{function.__qualname__}_async"
+    call.__doc__ = f"Like `{function.__name__}`, but lets other asyncio tasks run."
+    return call
 
 
 async def in_background(call: Callable[[], T]) -> T:

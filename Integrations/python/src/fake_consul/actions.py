@@ -28,7 +28,7 @@ def _action(name: str, **settings: Any) -> Action:
 
 
 def delay(duration: Duration) -> Action:
-    """Delays the response."""
+    """Delays the response. Consul executes the request at once; `hold` delays that too."""
     return _action("delay", fixed=duration_text(duration))
 
 
@@ -40,6 +40,14 @@ def random_delay(shortest: Duration, longest: Duration) -> Action:
 def normal_delay(mean: Duration, deviation: Duration) -> Action:
     """Delays the response by a normally distributed random time."""
     return _action("delay", mean=duration_text(mean), deviation=duration_text(deviation))
+
+
+def hold(at_most: Duration | None = None) -> Action:
+    """Holds the request before Consul executes it, until the rule ends or `at_most` has passed.
+
+    The rule's `held()` counts the waiting requests.
+    """
+    return _action("hold", at_most=duration_text(at_most))
 
 
 def drip(size: int, every: Duration) -> Action:

@@ -8,8 +8,8 @@ from datetime import datetime
 from typing import Any, Literal
 
 from ._control import Control
-from ._values import Duration, duration_text, parse_time
-from ._waiting import in_background, require_no_loop
+from ._values import Duration, as_list, duration_text, parse_time
+from ._waiting import async_form, require_no_loop
 
 __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 
@@ -46,11 +46,16 @@ class Clock:
         Clients run in real time, so their sessions and TTL checks expire during an advance.
         `heartbeats="keep"` renews them, except those in `dead`: session IDs or names, and check
         IDs.
+
+        It waits for health probes, which your code may have to answer. On a running asyncio loop,
+        it therefore raises `FakeConsulError`: use `advance_async`.
         """
-        return self._advance(by=duration_text(by), heartbeats=heartbeats, dead=list(dead))
+        require_no_loop("clock.advance")
+        return self._advance(by=duration_text(by), heartbeats=heartbeats, dead=as_list(dead))
 
     def advance_to_next_event(self) -> datetime:
         """Advances to the next event, such as a session expiry, and returns the new time."""
+        require_no_loop("clock.advance_to_next_event")
         return self._advance(to_next_event=True)
 
     def sleep(self, duration: Duration) -> None:
@@ -61,9 +66,9 @@ class Clock:
         require_no_loop("clock.sleep")
         self._control.call("POST", "/clock/sleep", {"for": duration_text(duration)})
 
-    async def sleep_async(self, duration: Duration) -> None:
-        """Like `sleep`, but lets other asyncio tasks run."""
-        await in_background(lambda: self.sleep(duration))
+    advance_async = async_form(advance)
+    advance_to_next_event_async = async_form(advance_to_next_event)
+    sleep_async = async_form(sleep)
 
     def _advance(self, **fields: Any) -> datetime:
         return parse_time(self._control.call("POST", "/clock/advance", fields)["now"])

@@ -5,9 +5,11 @@ from __future__ import annotations
 
 from base64 import b64decode
 from dataclasses import dataclass, field
+from datetime import timedelta
 from typing import Callable
 
 from ._control import Json
+from ._values import parse_duration
 
 __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 
@@ -38,6 +40,35 @@ class ServiceEntry:
     """The worst status of those checks: `passing`, `warning` or `critical`."""
     tags: tuple[str, ...]
     meta: dict[str, str] = field(hash=False)
+
+
+@dataclass(frozen=True)
+class Session:
+    """A session, and the locks that it holds."""
+
+    id: str
+    name: str
+    node: str
+    datacenter: str
+    ttl: timedelta | None
+    behavior: str
+    """What happens to its keys when it ends: `release` or `delete`."""
+    lock_delay: timedelta
+    keys: tuple[str, ...]
+    """The keys whose locks it holds."""
+
+
+def session_from(fields: Json) -> Session:
+    return Session(
+        id=fields["id"],
+        name=fields["name"],
+        node=fields["node"],
+        datacenter=fields["datacenter"],
+        ttl=parse_duration(fields["ttl"]) if fields.get("ttl") else None,
+        behavior=fields["behavior"],
+        lock_delay=parse_duration(fields["lock_delay"]),
+        keys=tuple(fields["keys"]),
+    )
 
 
 def _entry(fields: Json) -> ServiceEntry:

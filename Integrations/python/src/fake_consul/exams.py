@@ -11,6 +11,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from ._binary import find_binary
+from ._values import as_list, require_list
+from ._waiting import async_form, require_no_loop
 from .errors import FakeConsulError
 
 
@@ -55,13 +57,17 @@ def exam(
     `state` is a URL, a file or a shell command with the program's state. `options` are additional
     flags for `fake-consul exam`.
 
-    Raises `FakeConsulError` if the exam could not run, as when the program can't start.
+    Raises `FakeConsulError` if the exam could not run, as when the program can't start. On a
+    running asyncio loop, use `exam_async`.
     """
+    require_no_loop("exam")
+    require_list(command, "command")
+    require_list(options, "options")
     with tempfile.TemporaryDirectory() as folder:
         report = os.path.join(folder, "exam.json")
         flags = ["-report", report, *options]
         if only:
-            flags += ["-only", ",".join(only)]
+            flags += ["-only", ",".join(as_list(only))]
         if state:
             flags += ["-state", state]
         run = subprocess.run(
@@ -76,3 +82,6 @@ def exam(
     verdicts = {case["name"]: case["verdict"] for case in found["test_cases"] if case["verdict"]}
     findings = [finding["rule"] for finding in found["findings"]]
     return ExamReport(found["verdict"], found["reason"], verdicts, findings, run.stdout.strip())
+
+
+exam_async = async_form(exam)

@@ -9,9 +9,9 @@ from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from typing import Any, Union
 
-from ._control import Control, Json, without_none
-from ._values import Duration, Query, duration_text, kind_list
-from ._waiting import running_loop
+from ._control import Control, Json, NotFound, without_none
+from ._values import Duration, Query, as_list, duration_text, require_type
+from ._waiting import async_form, running_loop
 from .actions import Action
 from .errors import FakeConsulError, InconclusiveError
 
@@ -35,7 +35,6 @@ class Fault:
         self._counts_requests = "applied" in response
         self._allow_inconclusive = allow_inconclusive
         self._needs_evidence = "verdict" in response or "warning" in response
-        self._needs_check = not allow_inconclusive
         self._is_loop_blocked = False
         self.id: str = response["id"]
         self.kind: str = response["kind"]
@@ -46,7 +45,10 @@ class Fault:
 
     def undo(self) -> None:
         """Ends the fault. Does nothing if it has already ended."""
-        self._control.undo(self.id)
+        with suppress(NotFound):
+            self._control.call("DELETE", f"/faults/{self.id}", waits="undo")
+
+    undo_async = async_form(undo)
 
     def applied(self) -> int:
         """Returns how many requests the fault has been applied to, also after it has ended."""
@@ -54,6 +56,13 @@ class Fault:
             raise FakeConsulError(f"{self!r} does not act on single requests.")
         count: int = self._control.call("GET", f"/faults/{self.id}")["applied"]
         return count
+
+    def held(self) -> int:
+        """Returns how many requests the action `hold` is holding now."""
+        state = self._control.call("GET", f"/faults/{self.id}")
+        if "held" not in state:
+            raise FakeConsulError(f"{self!r} does not hold requests. Use actions.hold().")
+        return int(state["held"])
 
     def __enter__(self) -> Fault:
         if loop := running_loop():
@@ -63,12 +72,24 @@ class Fault:
 
     def __exit__(self, error_type: object, *_: object) -> None:
         self.undo()
+        self._require_evidence(error_type)
+
+    async def __aenter__(self) -> Fault:
+        return self.__enter__()
+
+    async def __aexit__(self, error_type: object, *_: object) -> None:
+        was_loop_blocked = self._is_loop_blocked
+        await self.undo_async()
+        self._is_loop_blocked = was_loop_blocked
+        self._require_evidence(error_type)
+
+    def _require_evidence(self, error_type: object) -> None:
         # The test may catch the error, so its end still checks the fault.
         if error_type is not None or self._allow_inconclusive:
             return
 
         if self._needs_evidence:
-            if gap := self._gap():
+            if gap := _check(self._control, {"faults": [self.id]}):
                 raise InconclusiveError(
                     f"INCONCLUSIVE: {gap}. To accept that, pass allow_inconclusive=True."
                 )
@@ -77,13 +98,6 @@ class Fault:
                 f"INCONCLUSIVE: no other asyncio task ran during {self!r}. "
                 "Await something inside the block, or call undo() instead of using `with`."
             )
-
-    def _gap(self) -> str | None:
-        self._needs_check = False
-        state = self._control.call("GET", f"/faults/{self.id}")
-        if "warning" in state:
-            warnings.warn(state["warning"], stacklevel=3)
-        return str(state["reason"]) if state.get("verdict") == "inconclusive" else None
 
     def _loop_did_run(self) -> None:
         self._is_loop_blocked = False
@@ -104,11 +118,14 @@ class Faults:
             ...
 
     With a `lifetime`, the fault is undone after that much virtual time.
+
+    An outage, such as a crash, begins as the call returns. A fault that changes data, such as
+    `fail("starts-empty")`, returns when the cluster has settled. If that would keep a running
+    asyncio loop waiting, the call raises `FakeConsulError`: await its `_async` form.
     """
 
     def __init__(self, control: Control) -> None:
         self._control = control
-        self._injected: list[Fault] = []
         self._allow_inconclusive = False
 
     def crash(self, selector: str, *, lifetime: Duration | None = None) -> Fault:
@@ -136,7 +153,7 @@ class Faults:
         agents a new address. `replay` is the time for which servers serve old data while
         they replay their log.
 
-        Returns immediately. The restart is an active fault until the processes run again.
+        The restart is an active fault until the processes run again.
         """
         return self._inject(
             "restart",
@@ -173,7 +190,7 @@ class Faults:
         `"rpc"` (port 8300), `"gossip"` (ports 8301 and 8302), `"consul"` (both) or `"udp"`.
         With `reject`, connections are refused and reset instead of hanging.
         """
-        sides = [_group(group) for group in groups]
+        sides = [as_list(group) for group in groups]
         return self._inject("partition", groups=sides, only=only, reject=reject, lifetime=lifetime)
 
     def cut(
@@ -186,7 +203,7 @@ class Faults:
         lifetime: Duration | None = None,
     ) -> Fault:
         """Blocks packets in one direction. The options are those of `partition`."""
-        ends: Json = {"from": _group(sender), "to": _group(receiver)}
+        ends: Json = {"from": as_list(sender), "to": as_list(receiver)}
         return self._inject("partition", only=only, reject=reject, lifetime=lifetime, **ends)
 
     def slow(
@@ -428,6 +445,9 @@ class Faults:
         `executes_request` is true. It applies to new requests, and with `includes_in_flight` to
         pending ones too, such as blocking queries.
         """
+        for action in actions:
+            require_type(action, Action, "An action must be a call, such as actions.reset()")
+
         match = {
             "method": method,
             "path": path,
@@ -501,7 +521,7 @@ class Faults:
         return self._inject(
             "random_faults",
             kinds=kinds or ["defaults"],
-            without=kind_list(without) or None,
+            without=as_list(without) or None,
             seed=seed,
             lifetime=lifetime,
             allow_inconclusive=allow_inconclusive,
@@ -517,7 +537,14 @@ class Faults:
 
     def heal(self) -> None:
         """Undoes all faults."""
-        self._control.call("DELETE", "/faults")
+        self._control.call("DELETE", "/faults", waits="faults.heal")
+
+    fail_async = async_form(fail)
+    heal_async = async_form(heal)
+    recover_async = async_form(recover)
+    restart_async = async_form(restart)
+    scale_async = async_form(scale)
+    transfer_leadership_async = async_form(transfer_leadership)
 
     def _inject(
         self,
@@ -527,21 +554,24 @@ class Faults:
         **fields: Any,
     ) -> Fault:
         fault = {"kind": kind, "for": duration_text(lifetime), **fields}
-        response = self._control.call("POST", "/faults", fault)
         is_allowed = allow_inconclusive or self._allow_inconclusive
-        self._injected.append(Fault(self._control, response, is_allowed))
-        return self._injected[-1]
+        response = self._control.call(
+            "POST",
+            "/faults",
+            fault,
+            query={"allow_inconclusive": is_allowed or None},
+            waits=f"faults.{kind}" if hasattr(self, f"{kind}_async") else None,
+        )
+        return Fault(self._control, response, is_allowed)
 
-    def _first_gap(self, first_fault: int = 0) -> str | None:
-        """Checks the faults that no `with` block has checked. Returns the first one's complaint."""
-        gaps = []
-        for fault in self._injected[first_fault:]:
-            # The counts are gone if the test has stopped or reset the simulation.
-            with suppress(FakeConsulError):
-                if fault._needs_check and (gap := fault._gap()):
-                    gaps.append(gap)
-        return next(iter(gaps), None)
+    def _gap(self) -> str | None:
+        """Checks the faults that no `with` block has checked. Returns why one is inconclusive."""
+        return None if self._allow_inconclusive else _check(self._control, {})
 
 
-def _group(group: Group) -> list[str]:
-    return [group] if isinstance(group, str) else list(group)
+def _check(control: Control, selection: Json) -> str | None:
+    result = control.call("POST", "/test/check", selection)
+    for warning in result["warnings"]:
+        warnings.warn(warning, stacklevel=4)
+    reason: str | None = result["inconclusive"]
+    return reason

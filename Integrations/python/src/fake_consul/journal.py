@@ -43,12 +43,15 @@ class Request:
 
     `None` if the journal doesn't have it. It keeps the newest 32 MiB, and none in simulation tests.
     """
+    reason: str = ""
+    """Why the request failed or was slow, such as Consul's error message. Else empty."""
 
     def __str__(self) -> str:
         target = self.path + ("?" + self.query if self.query else "")
         outcome = "no response" if self.status is None else str(self.status)
         took = "" if self.duration is None else f" in {self.duration.total_seconds():.3f}s"
-        return f"{self.at:%H:%M:%S.%f} {self.method} {target} at {self.agent}: {outcome}{took}"
+        outcome += took + (self.reason and f", {self.reason}")
+        return f"{self.at:%H:%M:%S.%f} {self.method} {target} at {self.agent}: {outcome}"
 
 
 def _request(entry: Json) -> Request:
@@ -70,6 +73,7 @@ def _request(entry: Json) -> Request:
         blocked_for=duration("blocked_for"),
         rule=entry.get("rule"),
         body=entry.get("body"),
+        reason=entry["explanation"],
     )
 
 
@@ -96,6 +100,7 @@ class Journal:
         `*` in a path is a wildcard. A status is a number, a class such as `"5xx"`, or for DNS a
         name such as `"NXDOMAIN"`. Each of the `headers` must have exactly that value, and the
         request's body must contain the text `body`. `limit` keeps only the newest requests.
+        `since` is a virtual time, such as `clock.now()`.
         """
         query = {
             "method": method,

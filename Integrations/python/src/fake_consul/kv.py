@@ -6,9 +6,10 @@ from __future__ import annotations
 import json
 from collections.abc import Iterator, MutableMapping
 from typing import Callable
-from urllib.parse import quote
 
 from ._http import Response
+from ._values import path_text, require_type
+from ._waiting import async_form, in_background
 from .errors import FakeConsulError
 
 __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
@@ -23,41 +24,27 @@ class KV(MutableMapping[str, bytes]):
         assert consul_agent.kv["config/color"] == b"blue"
 
     A key is missing only if Consul responds with 404. Any other error raises `FakeConsulError`.
+    During an election, a call waits for the new leader. On a running asyncio loop, it raises
+    instead: await `get_async`, `put_async`, `delete_async`, `keys_async` or `clear_async`.
     """
 
-    def __init__(
-        self,
-        request_leader: Callable[[str, str, str | bytes | None], Response],
-        token: Callable[[], str],
-    ) -> None:
+    def __init__(self, request_leader: Callable[[str, str, bytes | None, str], Response]) -> None:
         self._request_leader = request_leader
-        self._token = token
 
     def __getitem__(self, key: str) -> bytes:
-        response = self._read(f"{quote(key)}?raw&consistent")
-        if response.status == 404:
+        if (value := self._get(key, "kv.get")) is None:
             raise KeyError(key)
-        return response.body
+        return value
 
     def __setitem__(self, key: str, value: str | bytes) -> None:
-        self._write("PUT", quote(key), value)
+        self.put(key, value)
 
     def __delitem__(self, key: str) -> None:
-        if key not in self:
-            raise KeyError(key)
-        self._write("DELETE", quote(key))
+        self.delete(key)
 
     def __iter__(self) -> Iterator[str]:
-        response = self._read("?keys&consistent")
-        if response.status == 404:
-            return iter([])
-        if self._may_be_filtered(response):
-            raise FakeConsulError(
-                "The keys can't be listed, because ACLs hide keys from this token. "
-                "Set acl.tokens.initial_management."
-            )
-        keys: list[str] = json.loads(response.body)
-        return iter(keys)
+        response = self._read("?keys&consistent", "kv.keys")
+        return iter([] if response.status == 404 else json.loads(response.body))
 
     def __len__(self) -> int:
         return len(list(iter(self)))
@@ -65,27 +52,46 @@ class KV(MutableMapping[str, bytes]):
     def __repr__(self) -> str:
         return repr(dict(self))
 
+    def put(self, key: str, value: str | bytes) -> None:
+        """Writes a key, as `kv[key] = value` does."""
+        require_type(value, (str, bytes, bytearray, memoryview), "A value must be text or bytes")
+        data = value.encode() if isinstance(value, str) else bytes(value)
+        self._write("PUT", path_text(key, "A key"), data, "kv.put")
+
+    def delete(self, key: str) -> None:
+        """Deletes a key, as `del kv[key]` does. Raises `KeyError` if it is missing."""
+        if self._get(key, "kv.delete") is None:
+            raise KeyError(key)
+        self._write("DELETE", path_text(key, "A key"), None, "kv.delete")
+
     def clear(self) -> None:
         """Deletes all keys."""
-        self._write("DELETE", "?recurse")
+        self._write("DELETE", "?recurse", None, "kv.clear")
 
-    def _may_be_filtered(self, response: Response) -> bool:
-        if response.headers["X-Consul-Results-Filtered-By-ACLs"] == "true":
-            return True
-        if self._token() or response.headers["X-Consul-Default-ACL-Policy"] != "deny":
-            return False
-        # Consul omits the first header for requests without a token, so check whether they may
-        # read an arbitrary key.
-        return self._read("fake-consul-acl-check", accepted=(200, 403, 404)).status == 403
+    put_async = async_form(put)
+    delete_async = async_form(delete)
+    clear_async = async_form(clear)
 
-    def _read(self, target: str, accepted: tuple[int, ...] = (200, 404)) -> Response:
-        response = self._request_leader("GET", "/v1/kv/" + target, None)
-        if response.status not in accepted:
+    async def get_async(self, key: str, default: bytes | None = None) -> bytes | None:
+        """Like `get`, but lets other asyncio tasks run."""
+        return await in_background(lambda: self.get(key, default))
+
+    async def keys_async(self) -> list[str]:
+        """Returns the keys, and lets other asyncio tasks run."""
+        return await in_background(lambda: list(iter(self)))
+
+    def _get(self, key: str, waits: str) -> bytes | None:
+        response = self._read(path_text(key, "A key") + "?raw&consistent", waits)
+        return None if response.status == 404 else response.body
+
+    def _read(self, target: str, waits: str) -> Response:
+        response = self._request_leader("GET", "/v1/kv/" + target, None, waits)
+        if response.status not in (200, 404):
             raise _error("GET", target, response)
         return response
 
-    def _write(self, method: str, target: str, value: str | bytes | None = None) -> None:
-        response = self._request_leader(method, "/v1/kv/" + target, value)
+    def _write(self, method: str, target: str, value: bytes | None, waits: str) -> None:
+        response = self._request_leader(method, "/v1/kv/" + target, value, waits)
         if response.status != 200 or response.body.strip() != b"true":
             raise _error(method, target, response)
 

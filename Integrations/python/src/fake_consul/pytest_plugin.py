@@ -12,6 +12,7 @@ import pytest
 
 from . import _cluster, _environment
 from ._cluster import FakeConsul, default_size_flag, start
+from ._values import require_list
 from .errors import FakeConsulError, InconclusiveError
 
 __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
@@ -34,16 +35,16 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 def pytest_configure(config: pytest.Config) -> None:
     # Without `await`, a wait ends at once. Python reports that only as a warning in a destructor.
-    forgotten = r"coroutine '(FakeConsul|Clock)\.\w+_async' was never awaited"
+    forgotten = r"coroutine '(FakeConsul|KV|fake_consul)\.[\w.]+_async' was never awaited"
     config.addinivalue_line("filterwarnings", f"error:{forgotten}")
     config.addinivalue_line(
         "filterwarnings", f"error:(?s).*{forgotten}:pytest.PytestUnraisableExceptionWarning"
     )
     config.addinivalue_line(
         "markers",
-        "fake_consul(servers, clients, datacenters, from_, instances, consul_version, seed, "
-        "acl, seed_data, https, hcl, paused, allow_inconclusive, options): start a separate "
-        "simulation with these arguments of fake_consul.start().",
+        "fake_consul(servers, clients, datacenter, datacenters, from_, instances, consul_version, "
+        "seed, acl, seed_data, port, https, hcl, paused, allow_inconclusive, options): start a "
+        "separate simulation with these arguments of fake_consul.start().",
     )
 
     # A plugin's tests can run pytest inside pytest.
@@ -114,7 +115,8 @@ def _start(request: pytest.FixtureRequest, default_servers: int = 1) -> Iterator
             raise TypeError("The marker fake_consul takes only keywords, such as servers=3.")
         arguments.update(marker.kwargs)
 
-    arguments["options"] = [default_size_flag(default_servers), *arguments.get("options", ())]
+    require_list(options := arguments.get("options", ()), "options")
+    arguments["options"] = [default_size_flag(default_servers), *options]
     simulation = start(**arguments)
     yield simulation
     simulation.stop()
@@ -126,41 +128,23 @@ class _Shared:
     def __init__(self, simulation: FakeConsul, fixture: str) -> None:
         self.simulation = simulation
         self.fixture = fixture
-        self.first_fault = 0
-        """The index of the test's first fault."""
-        self._recovered_faults = 0
-        self._clock: dict[str, Any] | None = None
-        """The clock's setting at the beginning of the test. `None` between tests."""
+        self._is_in_test = False
 
     def prepare(self) -> None:
         """Runs before the setup of each test."""
         _environment.export(self.simulation)
-        self._recover()
-        self.simulation.journal.clear()
+        self.simulation._control.call("POST", "/test/begin", {"clear_journal": True})
 
     def begin_test(self) -> None:
         """Runs after the setup of the wider fixtures, whose faults outlive the test."""
-        if self._clock is None:
-            self.first_fault = len(self.simulation.faults._injected)
-            clock = self.simulation._control.call("GET", "/clock")
-            rate = clock["rate"] if clock["mode"] == "running" else None
-            self._clock = {"mode": clock["mode"], "rate": rate}
+        if not self._is_in_test:
+            self.simulation._control.call("POST", "/test/begin", {"clear_journal": False})
+            self._is_in_test = True
 
     def end_test(self) -> None:
-        clock, self._clock = self._clock, None
-        if clock is not None:
-            for fault in self.simulation.faults._injected[self.first_fault :]:
-                fault._needs_check = False
-                fault.undo()
-            self.simulation._control.call("PUT", "/clock", clock)
-            self._recover()
-
-    def _recover(self) -> None:
-        faults = self.simulation.faults
-        # The fault of a wider fixture may keep the cluster from working.
-        if len(faults._injected) != self._recovered_faults and not faults.active():
-            self.simulation._recover()
-            self._recovered_faults = len(faults._injected)
+        if self._is_in_test:
+            self._is_in_test = False
+            self.simulation._control.call("POST", "/test/end", {})
 
 
 def _shared_by(item: pytest.Item) -> list[_Shared]:
@@ -212,21 +196,20 @@ def pytest_runtest_teardown(item: pytest.Item) -> None:
 def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
     """Fails a test whose simulation has died, or whose fault had no effect.
 
-    Adds the seed and last requests to each failure.
+    Adds the seed, the last requests and the agents' problems to each failure.
     """
     outcome = yield
     report = outcome.get_result()
-    first_faults = {shared.simulation: shared.first_fault for shared in _shared_by(item)}
-    first_faults.update(dict.fromkeys(_used.get(item, []), 0))
+    simulations = [shared.simulation for shared in _shared_by(item)] + _used.get(item, [])
 
     if report.when == "call" and report.passed:
         try:
-            for simulation, first_fault in first_faults.items():
-                simulation._require_evidence(first_fault)
+            for simulation in simulations:
+                simulation._require_evidence()
         except (FakeConsulError, InconclusiveError) as error:
             report.outcome, report.longrepr = "failed", str(error)
     if report.failed:
-        for simulation in first_faults:
+        for simulation in simulations:
             seed = simulation.seed
             advice = f"Seed {seed}. Reproduce it with: pytest '{item.nodeid}' --sim-seed={seed}"
             report.sections.append(("fake-consul", f"{advice}\n{simulation._describe()}"))

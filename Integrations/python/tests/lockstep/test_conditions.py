@@ -31,15 +31,6 @@ class Lease:
     async def check_expired_async(self):
         return self.check_expired()
 
-    def raise_if_negative(self):
-        if self.end < 0:
-            raise ValueError("negative")
-
-    def holder(self):
-        assert self.end
-        if self.end < 0:
-            return True
-
     def forget_return(self):
         self.end.is_integer()
 
@@ -48,25 +39,37 @@ class Lease:
     "method, condition",
     [
         ("always", lambda: [False, False]),
-        ("always", lambda: None),
-        ("always", lambda: {}.get("web")),
-        ("always", Lease().forget_return),
-        ("always", Lease().raise_if_negative),
-        ("sometimes", lambda: "false"),
-        ("sometimes", Lease().holder),
-        ("eventually", lambda: Lease().holder()),
-        ("eventually", lambda: asyncio.sleep(0, 2)),
+        ("always", lambda: (lease.end < 0 for lease in [Lease()])),
+        ("sometimes", lambda: Lease().check_expired),
+        ("eventually", lambda: asyncio.sleep(0, [False])),
     ],
 )
-def test_another_result_than_a_boolean_is_an_error(method, condition):
+def test_a_result_that_is_always_true_is_an_error(method, condition):
     async def body(sim):
         if method == "eventually":
             await sim.eventually("x", condition, within=1)
         else:
             getattr(sim, method)("x", condition)
 
-    with pytest.raises(SimulationFailed, match=r"\(test_conditions.py:\d+\).*not a Boolean"):
+    with pytest.raises(SimulationFailed, match=r"\(test_conditions.py:\d+\).*is always true"):
         run(body)
+
+
+@pytest.mark.parametrize(
+    "condition, ending", [(list, r"\)\n"), (Lease().forget_return, ": the condition returned None")]
+)
+def test_an_empty_result_violates_an_invariant(condition, ending):
+    with pytest.raises(SimulationFailed, match=f'"x" was violated .*{ending}'):
+        run(lambda sim: sim.always("x", condition))
+
+
+@simulation
+async def test_eventually_waits_for_a_list_or_an_object(sim):
+    asyncio.get_running_loop().call_later(5, sim.register, "web")
+    await sim.eventually("an instance", lambda: sim.committed.instances("web"), within="10s")
+    sim.kv["color"] = "blue"
+    await sim.eventually("a key", lambda: sim.committed.pair("color"), within=1)
+    assert len(sim.committed.instances("web")) == 1
 
 
 def test_an_invariant_holds_until_its_assertion_fails():

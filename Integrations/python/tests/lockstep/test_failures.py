@@ -64,7 +64,7 @@ def test_an_invariant_sees_commits_while_all_tasks_sleep():
 @pytest.mark.parametrize(
     "condition, text",
     [
-        (fail_soon, "not a Boolean"),
+        (fail_soon, "is always true"),
         (lambda: time.sleep(1), "must not sleep"),
         (lambda: 1 / 0, "Zero"),
     ],

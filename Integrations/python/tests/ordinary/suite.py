@@ -11,17 +11,6 @@ import fake_consul
 from fake_consul import actions
 
 
-@pytest.fixture(params=[False, True], ids=["correct", "broken"])
-def is_broken(request):
-    return request.param
-
-
-@pytest.fixture
-def timeout(is_broken):
-    """For a condition that the broken client never meets, so that its test needn't wait long."""
-    return 1 if is_broken else 120
-
-
 def test_discovery(consul_agent, is_broken):
     consul_agent.register("web", port=8001, status="critical")
     consul_agent.register("web", port=8000)

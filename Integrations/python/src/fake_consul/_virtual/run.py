@@ -8,6 +8,7 @@ import contextvars
 import gc
 import inspect
 import itertools
+import json
 import os
 import random
 import signal
@@ -39,6 +40,7 @@ __tracebackhide__ = True  # Hides this module's frames in pytest tracebacks.
 
 _MAX_LISTED_WAITS = 20
 _POLL_INTERVAL = 0.1
+_FIRST_TICKET_INTERVAL = 0.001
 _BOOT_DURATION = 20 * SECOND
 _UPTIMES = (3_600 * SECOND, 200_000 * SECOND)
 _WAITS_PER_COLLECTION = 5_000
@@ -274,7 +276,20 @@ class Run(Control):
             self.scheduler.wait(lambda: True)
         return response
 
-    def _send(self, method: str, target: str, body: Json | None) -> tuple[int, str]:
+    def _send(
+        self, method: str, target: str, body: Json | None, waits: str | None
+    ) -> tuple[int, str]:
+        status, text = self._send_once(method, target, body)
+        pause = _FIRST_TICKET_INTERVAL
+        while status == 202:  # The operation needs virtual time.
+            self.scheduler.sleep(pause)
+            pause = min(2 * pause, _POLL_INTERVAL)
+            ticket = f"/sim/v1/tickets/{json.loads(text)['ticket']}"
+            response = self._call("control", method="GET", target=ticket)
+            status, text = response["status"], response["body"]
+        return status, text
+
+    def _send_once(self, method: str, target: str, body: Json | None) -> tuple[int, str]:
         self.require_inside()
         if method != "GET":
             response = self.change("control", method=method, target=target, body=body)
