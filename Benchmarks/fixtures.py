@@ -4,18 +4,19 @@
 
 usage: fixtures.py CLONE BINARY OLD_CLONE OLD_BINARY
 
-Needs pytest, without an installed fake-consul plugin. Each figure is the best of several rounds,
+Needs pytest, without an installed fake-consul plugin. Each figure is the median of several rounds,
 and includes pytest and the simulation.
 """
 
 import os
 import pathlib
 import resource
+import statistics
 import subprocess
 import sys
 import tempfile
 
-ROUNDS = 5
+ROUNDS = 11
 TESTS = """
 import urllib.request
 import pytest
@@ -53,5 +54,8 @@ with tempfile.TemporaryDirectory() as folder:
         (measure(folder, *sys.argv[1:3]), measure(folder, *sys.argv[3:5])) for _ in range(ROUNDS)
     ]
 
-new, old = map(min, zip(*rounds))
-print(f"200 tests: {new:.2f} s of CPU time, against {old:.2f} s: {new / old:.2f}")
+new, old = map(statistics.median, zip(*rounds))
+# The two runs of a round have met the same load, so their ratio varies less than their times.
+ratios = sorted(first / second for first, second in rounds)
+print(f"200 tests: {new:.2f} s of CPU time, against {old:.2f} s")
+print(f"Ratio: {statistics.median(ratios):.2f}, from {ratios[0]:.2f} to {ratios[-1]:.2f}")

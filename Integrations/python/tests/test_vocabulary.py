@@ -157,6 +157,9 @@ def test_a_fault_has_settled_when_it_returns(servers, paused):
 
 
 def test_a_failure_whose_symptom_no_client_saw_is_inconclusive():
+    """A health watch uses the streaming backend, so it gets no error without a leader."""
     with pytest.raises(InconclusiveError, match="no-leader"), fake_consul.start(servers=3) as sim:
+        health = consul.Consul().health
+        index, _ = health.service("web", index=1)
         with sim.faults.fail("no-leader"):
-            consul.Consul().agent.services()
+            health.service("web", index=index, wait="10ms")
