@@ -33,6 +33,13 @@ type Config struct {
 	// Clients is the number of client agents. By default, a cluster of several servers has one, so that a server crash
 	// doesn't disconnect your code.
 	Clients int
+	// Datacenter is the name of the datacenter. The default is "dc1".
+	Datacenter string
+	// Datacenters describes several datacenters, in place of Servers, Clients and Datacenter. Your code uses the first.
+	Datacenters []Datacenter
+	// Port is the port of Addr, for code that has a fixed address. The default is any free port. Two clusters can't have
+	// the same port, so tests with this setting can't run in parallel.
+	Port int
 	// Instances is the number of simulated instances of each service.
 	Instances map[string]int
 	// InstanceTags holds the tags of each service's instances. For their other settings, use an instances block in HCL.
@@ -51,8 +58,15 @@ type Config struct {
 	Args []string
 	// Seed reproduces a run. The default is random. The variable FAKE_CONSUL_SEED overrides both.
 	Seed uint64
-	// AllowInconclusive lets the test pass even if one of its faults is known to have touched nothing.
+	// AllowInconclusive lets the test pass even if one of its faults is known to have had no effect.
 	AllowInconclusive bool
+}
+
+// A Datacenter describes one of [Config.Datacenters].
+type Datacenter struct {
+	Name    string
+	Servers int // the default is 1
+	Clients int // without a client agent, your code uses the first server
 }
 
 // An Agent is a simulated Consul agent.
@@ -71,6 +85,8 @@ type Endpoints struct {
 	Addr string
 	// HTTPSAddr is the host and port of the same agent's HTTPS API, or "" if it has none.
 	HTTPSAddr string
+	// DNSAddr is the host and port of the same agent's DNS server, for UDP and TCP, or "" if that is disabled.
+	DNSAddr string
 	// CAFile is the path of the PEM file that a client must trust, or "" without [Config.HTTPS].
 	CAFile string
 	// Token is the initial management token, or "" if ACLs are disabled.
@@ -99,7 +115,7 @@ type Cluster struct {
 // Start starts a cluster on free ports, and returns when it has a leader. It calls t.Fatal if that fails.
 //
 // The cluster stops when the test ends. The test then fails if the cluster has exited by itself, or if a fault is known
-// to have touched nothing. Start changes no global state, so it works in parallel tests.
+// to have had no effect. Start changes no global state, so it works in parallel tests.
 //
 // With ACLs, Start fails if the environment has an ACL token, such as CONSUL_HTTP_TOKEN, because clients would use it.
 func Start(t testing.TB, config Config) *Cluster {
@@ -124,8 +140,8 @@ func Start(t testing.TB, config Config) *Cluster {
 // Attach returns the cluster of a running agent that other code has started, such as Consul's package sdk/testutil.
 // That agent needs the flag -sim-ready-file with this path. Attach calls t.Fatal if it can't read the file.
 //
-// The fields CAFile, Token, Env and Seed are not set. Nothing happens when the test ends, so use [Control.Gaps] to check that
-// the faults have touched a request.
+// The fields CAFile, Token, Env and Seed are not set. Nothing happens when the test ends, so use [Control.Gaps] to
+// check that the faults have had an effect.
 func Attach(t testing.TB, readyFile string) *Cluster {
 	t.Helper()
 	p := newProcess()
@@ -139,7 +155,7 @@ func Attach(t testing.TB, readyFile string) *Cluster {
 }
 
 func newCluster(t testing.TB, p *process) *Cluster {
-	control := &Control{t: t, send: p.sendToControl}
+	control := &Control{t: t, send: p.send}
 	return &Cluster{Control: control, Endpoints: p.Endpoints, Seed: p.seed, Clock: Clock{control}, process: p}
 }
 
@@ -153,19 +169,18 @@ func (c *Cluster) finish(config Config) {
 	if len(gaps) > 0 && !config.AllowInconclusive && !c.t.Failed() && !c.t.Skipped() {
 		c.t.Errorf("INCONCLUSIVE: %s. To accept that, set AllowInconclusive.", strings.Join(gaps, "; "))
 	}
-	if !c.t.Failed() {
-		return
+	if c.t.Failed() {
+		c.t.Log(c.report())
 	}
+}
 
-	lines := []string{fmt.Sprintf("To use the same seed again, set FAKE_CONSUL_SEED=%d. The last requests:", c.Seed)}
-	requests, err := c.requests(Match{Limit: 10})
-	if err != nil {
-		lines = append(lines, err.Error())
+// report describes what has happened in the cluster during the test.
+func (c *Cluster) report() string {
+	var report struct{ Text string }
+	if err := c.Do(context.Background(), http.MethodGet, "/test/report", nil, &report); err != nil {
+		report.Text = err.Error()
 	}
-	for _, request := range requests {
-		lines = append(lines, request.String())
-	}
-	c.t.Log(strings.Join(lines, "\n  "))
+	return fmt.Sprintf("To use the same seed again, set FAKE_CONSUL_SEED=%d.\n%s", c.Seed, report.Text)
 }
 
 // Agent returns the agent with this name, such as "s2".

@@ -3,15 +3,13 @@
 package fakeconsul
 
 import (
-	"fmt"
 	"net/http"
-	"net/url"
 	"slices"
 
 	"fakeconsul/internal/control"
 )
 
-// CommittedData reads what the first datacenter has committed up to now. It sends no request to Consul, takes no virtual
+// CommittedData reads what a datacenter has committed up to now. It sends no request to Consul, takes no virtual
 // time and ignores ACLs, so conditions can use it. It works without a leader.
 type CommittedData struct {
 	readInto control.ReadFunc
@@ -49,15 +47,11 @@ type committed struct {
 	Sessions  []string
 }
 
-// Committed returns a view of the data that the cluster has committed.
-func (c *Cluster) Committed() CommittedData {
-	return CommittedData{func(fields map[string]any, result any) {
+// Committed returns a view of the data that a datacenter has committed.
+func (c *Cluster) Committed(datacenter ...In) CommittedData {
+	return CommittedData{func(query map[string]any, result any) {
 		c.t.Helper()
-		query := url.Values{}
-		for name, value := range fields {
-			query.Set(name, fmt.Sprint(value))
-		}
-		c.must(http.MethodGet, "/committed?"+query.Encode(), nil, result)
+		c.must(http.MethodGet, "/committed"+locate(query, datacenter).query(), nil, result)
 	}}
 }
 

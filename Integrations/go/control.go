@@ -7,11 +7,9 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"net/http"
-	"slices"
-	"sync"
 	"testing"
+	"time"
 
 	"fakeconsul/internal/control"
 )
@@ -23,9 +21,6 @@ import (
 type Control struct {
 	t    testing.TB
 	send control.SendFunc
-
-	mu       sync.Mutex
-	injected []string // the IDs of the faults
 }
 
 func init() {
@@ -41,9 +36,9 @@ type StatusError struct {
 
 func (e *StatusError) Error() string { return e.Message }
 
-func isNotFound(err error) bool {
+func hasStatus(err error, code int) bool {
 	var status *StatusError
-	return errors.As(err, &status) && status.StatusCode == http.StatusNotFound
+	return errors.As(err, &status) && status.StatusCode == code
 }
 
 // Do sends any request to the control API, which the file openapi.json describes. The path follows "/sim/v1", as in
@@ -58,7 +53,11 @@ func (c *Control) Do(ctx context.Context, method, path string, body, result any)
 			return err
 		}
 	}
+	return c.exchange(ctx, method, path, encoded, result)
+}
 
+// exchange is like Do, but sends the body as it is.
+func (c *Control) exchange(ctx context.Context, method, path string, encoded []byte, result any) error {
 	status, response, err := c.send(ctx, method, "/sim/v1"+path, encoded)
 	switch {
 	case err != nil:
@@ -79,6 +78,15 @@ func (c *Control) must(method, path string, body, result any) {
 	}
 }
 
+// A duration decodes the control API's form of a [time.Duration], such as "1.5s".
+type duration time.Duration
+
+func (d *duration) UnmarshalText(text []byte) error {
+	parsed, err := time.ParseDuration(string(text))
+	*d = duration(parsed)
+	return err
+}
+
 // TokenFor returns the secret of an ACL token with these rules, in HCL or JSON. It works at once at every agent, and
 // equal rules share one token.
 func (c *Control) TokenFor(rules string) string {
@@ -95,9 +103,9 @@ func (c *Control) Leader() string {
 }
 
 type agentState struct {
-	Name, Datacenter, Role, Process string
-	Leader, Voter                   bool
-	Raft                            struct {
+	Name, Datacenter, Process string
+	Leader                    bool
+	Raft                      struct {
 		Term    uint64
 		Commit  uint64 `json:"commit_index"`
 		Applied uint64 `json:"applied_index"`
@@ -107,17 +115,11 @@ type agentState struct {
 // isReady reports whether the agent is a server that has replayed its log.
 func (a agentState) isReady() bool { return a.Raft.Commit > 0 && a.Raft.Applied >= a.Raft.Commit }
 
-// agentStates takes the query of /sim/v1/cluster. Without one, it leaves out some client agents of a large cluster.
-func (c *Control) agentStates(query string) []agentState {
-	c.t.Helper()
-	var cluster struct{ Agents []agentState }
-	c.must(http.MethodGet, "/cluster"+query, nil, &cluster)
-	return cluster.Agents
-}
-
 func (c *Control) leader() (leader agentState) {
 	c.t.Helper()
-	agents := c.agentStates("")
+	var cluster struct{ Agents []agentState }
+	c.must(http.MethodGet, "/cluster", nil, &cluster)
+	agents := cluster.Agents
 
 	// A deposed leader considers itself the leader until it learns of the new term.
 	for _, agent := range agents {
@@ -138,13 +140,10 @@ type Injection struct {
 	control *Control
 }
 
-// evidence is the part of a fault's state that says whether it has touched a request.
-type evidence struct {
-	Verdict, Reason, Warning string
-	Applied                  *int
-}
-
 // Inject injects a fault. It lasts until it is undone, or for the lifetime from [Fault.For].
+//
+// With a test server, Inject returns when the fault has settled. For example, there is a leader again after
+// Fail("starts-empty"). It doesn't wait for the end of an outage, such as the election after a [Crash].
 func (c *Control) Inject(fault Fault) *Injection {
 	c.t.Helper()
 	if _, ok := fault[misplacedTimes]; ok {
@@ -153,17 +152,14 @@ func (c *Control) Inject(fault Fault) *Injection {
 
 	injection := &Injection{control: c}
 	c.must(http.MethodPost, "/faults", fault, injection)
-
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.injected = append(c.injected, injection.ID)
 	return injection
 }
 
 // Undo ends the fault. It does nothing if the fault has already ended.
 func (i *Injection) Undo() {
 	i.control.t.Helper()
-	if err := i.control.Do(context.Background(), http.MethodDelete, "/faults/"+i.ID, nil, nil); err != nil && !isNotFound(err) {
+	err := i.control.Do(context.Background(), http.MethodDelete, "/faults/"+i.ID, nil, nil)
+	if err != nil && !hasStatus(err, http.StatusNotFound) {
 		i.control.t.Fatalf("fakeconsul: undoing %s: %v", i.Summary, err)
 	}
 }
@@ -172,7 +168,7 @@ func (i *Injection) Undo() {
 // for a fault that doesn't act on single requests, such as a crash.
 func (i *Injection) Applied() int {
 	i.control.t.Helper()
-	var state evidence
+	var state struct{ Applied *int }
 	i.control.must(http.MethodGet, "/faults/"+i.ID, nil, &state)
 	if state.Applied == nil {
 		i.control.t.Fatalf("fakeconsul: %s does not act on single requests", i.Summary)
@@ -186,32 +182,25 @@ func (c *Control) Heal() {
 	c.must(http.MethodDelete, "/faults", nil, nil)
 }
 
-// Gaps describes each injected fault that is known to have touched nothing, such as a wire rule with a misspelled path,
-// or any fault of a cluster that no client has used. A test that ends with a gap is inconclusive.
+// Gaps describes the injected faults that are known to have had no effect, such as a wire rule with a misspelled path,
+// or a named failure whose symptom no client has seen. A test that ends with a gap is inconclusive.
+//
+// Each fault is judged only once, so neither a later call nor the end of the test reports the same gap again.
 func (c *Control) Gaps() ([]string, error) {
 	c.t.Helper()
-	// This also fails if the cluster has exited.
-	if err := c.Do(context.Background(), http.MethodGet, "/faults", nil, nil); err != nil {
+	var result struct {
+		Inconclusive string
+		Warnings     []string
+	}
+	if err := c.Do(context.Background(), http.MethodPost, "/test/check", struct{}{}, &result); err != nil {
 		return nil, err
 	}
 
-	c.mu.Lock()
-	ids := slices.Clone(c.injected)
-	c.mu.Unlock()
-
-	var gaps []string
-	for _, id := range ids {
-		var state evidence
-		// The cluster forgets an ended fault that needs no evidence, and all faults at a reset.
-		if err := c.Do(context.Background(), http.MethodGet, "/faults/"+id, nil, &state); err != nil && !isNotFound(err) {
-			return nil, fmt.Errorf("reading the fault %s: %w", id, err)
-		}
-		if state.Warning != "" {
-			c.t.Log(state.Warning)
-		}
-		if state.Verdict == "inconclusive" {
-			gaps = append(gaps, state.Reason)
-		}
+	for _, warning := range result.Warnings {
+		c.t.Log(warning)
 	}
-	return gaps, nil
+	if result.Inconclusive == "" {
+		return nil, nil
+	}
+	return []string{result.Inconclusive}, nil
 }

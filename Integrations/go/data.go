@@ -3,27 +3,39 @@
 package fakeconsul
 
 import (
-	"bytes"
-	"cmp"
 	"context"
-	"encoding/json"
 	"net/http"
 	"net/url"
-	"strconv"
 )
 
-// Put writes a key at the leader, so your client's agent may be down. It calls t.Fatal if there is no leader.
+// Put writes a key at the leader, so your client's agent may be down. It waits for an election that is under way, and
+// otherwise calls t.Fatal if there is no leader.
 //
-// Put, Delete and Register have all permissions. Wire rules and the journal ignore their requests.
-func (c *Cluster) Put(key, value string) {
+// Like the other methods that change data, Put has all permissions. Wire rules and the journal ignore it.
+func (c *Cluster) Put(key, value string, datacenter ...In) {
 	c.t.Helper()
-	c.write(c.requireLeader(), http.MethodPut, "/v1/kv/"+key, []byte(value))
+	c.writeKey(http.MethodPut, key, []byte(value), datacenter)
 }
 
-// Delete deletes a key at the leader. It calls t.Fatal if there is no leader.
-func (c *Cluster) Delete(key string) {
+// Delete deletes a key at the leader. It needs a leader, like [Cluster.Put].
+func (c *Cluster) Delete(key string, datacenter ...In) {
 	c.t.Helper()
-	c.write(c.requireLeader(), http.MethodDelete, "/v1/kv/"+key, nil)
+	c.writeKey(http.MethodDelete, key, nil, datacenter)
+}
+
+func (c *Cluster) writeKey(method, key string, value []byte, datacenter []In) {
+	c.t.Helper()
+	query := url.Values{}
+	for _, name := range datacenter {
+		query.Set("dc", string(name))
+	}
+	target := url.URL{Path: "/leader/v1/kv/" + key, RawQuery: query.Encode()}
+	switch err := c.exchange(context.Background(), method, target.RequestURI(), value, nil); {
+	case hasStatus(err, http.StatusMovedPermanently):
+		c.t.Fatalf(`fakeconsul: the key %q must not begin with a slash, or have a segment that is "", "." or ".."`, key)
+	case err != nil:
+		c.t.Fatalf("fakeconsul: %s of the key %q: %v", method, key, err)
+	}
 }
 
 // A Service describes an instance of a service, for [Cluster.Register].
@@ -37,84 +49,42 @@ type Service struct {
 	Port    int
 	Tags    []string
 	Meta    map[string]string
-	// Status is that of the instance's check: "passing", which is the default, "warning" or "critical".
-	Status string `json:"-"`
+	// Status is that of the instance's check: "passing", which is the default, "warning" or "critical". With "none",
+	// the instance has no check.
+	Status string
 }
 
 // Register registers an instance, or replaces the one that has the same ID. It returns the ID.
 //
-// It uses the first running client agent of the first datacenter, or else the first running server. As in Consul, the
-// agent accepts the service without a leader, and syncs it later.
-func (c *Cluster) Register(service Service) string {
+// By default, it uses the datacenter's agent that has this ID, or else its first running client agent, or else its first
+// running server. As in Consul, the agent accepts the service without a leader, and syncs it later.
+func (c *Cluster) Register(service Service, place ...Place) string {
 	c.t.Helper()
-	service.ID = cmp.Or(service.ID, service.defaultID())
-	status := cmp.Or(service.Status, "passing")
-	agent := c.runningAgent()
-
-	c.writeJSON(agent, "/v1/agent/service/register", struct {
-		Service
-		Check map[string]string
-	}{service, map[string]string{"TTL": "87600h", "Status": status}})
-
-	// An agent only saves a reported status, and ignores the initial one of a known check.
-	c.writeJSON(agent, "/v1/agent/check/update/service:"+service.ID, map[string]string{"Status": status})
-	return service.ID
+	fields := parameters{
+		"name":    service.Name,
+		"id":      service.ID,
+		"address": service.Address,
+		"port":    service.Port,
+		"tags":    service.Tags,
+		"meta":    service.Meta,
+		"status":  service.Status,
+	}
+	var registered struct{ ID string }
+	c.must(http.MethodPost, "/services", locate(fields, place), &registered)
+	return registered.ID
 }
 
-func (s Service) defaultID() string {
-	id := s.Name
-	if s.Address != "" {
-		id += "-" + s.Address
-	}
-	if s.Port != 0 {
-		id += "-" + strconv.Itoa(s.Port)
-	}
-	return id
+// SetHealth makes any instance "passing", "warning" or "critical", even one that your code has registered. Probes and
+// heartbeats then no longer change its status, until you set "auto", it is registered again, or its agent restarts.
+//
+// SetHealth looks for the ID in all datacenters. It needs a place only if several nodes have the ID.
+func (c *Cluster) SetHealth(id, status string, place ...Place) {
+	c.t.Helper()
+	c.must(http.MethodPut, "/health/"+url.PathEscape(id), locate(parameters{"status": status}, place), nil)
 }
 
-func (c *Cluster) requireLeader() string {
+// Deregister removes any instance. It finds the instance as [Cluster.SetHealth] does, and calls t.Fatal if there is none.
+func (c *Cluster) Deregister(id string, place ...Place) {
 	c.t.Helper()
-	leader := c.Leader()
-	if leader == "" {
-		c.t.Fatalf("fakeconsul: there is no leader. Wait for one with WaitForLeader.")
-	}
-	return leader
-}
-
-func (c *Cluster) runningAgent() string {
-	c.t.Helper()
-	datacenter := c.Agents[0].Datacenter
-	for _, isServer := range []bool{false, true} {
-		for _, agent := range c.Agents {
-			if agent.Server != isServer || agent.Datacenter != datacenter {
-				continue
-			}
-			if c.agentStates("?agents=" + url.QueryEscape(agent.Name))[0].Process == "running" {
-				return agent.Name
-			}
-		}
-	}
-	c.t.Fatalf("fakeconsul: no agent is running in %s", datacenter)
-	return ""
-}
-
-func (c *Cluster) writeJSON(agent, path string, body any) {
-	c.t.Helper()
-	encoded, err := json.Marshal(body)
-	if err != nil {
-		c.t.Fatalf("fakeconsul: PUT %s: %v", path, err)
-	}
-	c.write(agent, http.MethodPut, path, encoded)
-}
-
-func (c *Cluster) write(agent, method, path string, body []byte) {
-	c.t.Helper()
-	escaped := (&url.URL{Path: path}).EscapedPath()
-	status, response, err := c.process.sendToAgent(context.Background(), agent, c.Token, method, escaped, body)
-	if err != nil {
-		c.t.Fatalf("fakeconsul: %s %s: %v", method, path, err)
-	}
-	if status != http.StatusOK {
-		c.t.Fatalf("fakeconsul: %s %s: %d %s", method, path, status, bytes.TrimSpace(response))
-	}
+	c.must(http.MethodDelete, "/services/"+url.PathEscape(id)+locate(parameters{}, place).query(), nil, nil)
 }

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -66,6 +67,62 @@ func ExampleControl_Verify() {
 	cluster.Verify(fakeconsul.Match{Path: "/v1/health/service/web"}, fakeconsul.Exactly(2))
 }
 
+func ExampleCluster_SetHealth() {
+	cluster := fakeconsul.Start(t, fakeconsul.Config{Datacenters: []fakeconsul.Datacenter{{Name: "east"}, {Name: "west"}}})
+	near := cluster.Register(fakeconsul.Service{Name: "web", Port: 8000})
+	far := cluster.Register(fakeconsul.Service{Name: "web", Port: 9000}, fakeconsul.In("west"))
+
+	cluster.SetHealth(near, "critical")
+	cluster.Deregister(far)
+	discover(cluster.Addr, "web") // your code
+}
+
+// increment stands for code that adds 1 to a counter, with check-and-set.
+func increment(addr, key string) error {
+	url := "http://" + addr + "/v1/kv/" + key
+	for isDone := false; !isDone; {
+		var count int
+		index, err := call("GET", url+"?raw", "", &count)
+		if err != nil {
+			return err
+		}
+		if _, err := call("PUT", url+"?cas="+index, fmt.Sprint(count+1), &isDone); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func call(method, url, body string, result any) (index string, err error) {
+	request, err := http.NewRequest(method, url, strings.NewReader(body))
+	if err != nil {
+		return "", err
+	}
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return "", err
+	}
+	defer response.Body.Close()
+	return response.Header.Get("X-Consul-Index"), json.NewDecoder(response.Body).Decode(result)
+}
+
+func ExampleCluster_HoldRequest() {
+	cluster := fakeconsul.Start(t, fakeconsul.Config{})
+	cluster.Put("counter", "1")
+	write := cluster.HoldRequest(fakeconsul.Match{Method: "PUT", Path: "/v1/kv/counter"})
+	done := make(chan error, 1)
+	go func() { done <- increment(cluster.Addr, "counter") }() // your code
+
+	write.Wait(time.Minute)
+	cluster.Put("counter", "10")
+	write.Release()
+
+	err := <-done
+	if counter, _ := cluster.Committed().Pair("counter"); err != nil || string(counter.Value) != "11" {
+		t.Errorf("got %s, %v", counter.Value, err)
+	}
+}
+
 func ExampleStartShared() {
 	shared, err := fakeconsul.StartShared(fakeconsul.Config{Servers: 3})
 	if err != nil {
@@ -94,5 +151,7 @@ func TestExamples(test *testing.T) {
 	ExampleStart()
 	ExampleControl_Requests()
 	ExampleControl_Verify()
+	ExampleCluster_SetHealth()
+	ExampleCluster_HoldRequest()
 	ExampleStartShared()
 }

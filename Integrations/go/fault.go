@@ -122,7 +122,8 @@ func Respond(path string, status int, body string) Fault {
 	return wireRule(path, "respond", map[string]any{"status": status, "body": body})
 }
 
-// Delay delays each request for a path, in which * is a wildcard.
+// Delay delays the response to each request for a path, in which * is a wildcard. The request is executed at once. To
+// delay its execution, use [Cluster.HoldRequest].
 func Delay(path string, by time.Duration) Fault {
 	return wireRule(path, "delay", map[string]any{"fixed": by})
 }

@@ -69,7 +69,7 @@ func TestSetupWorksWhileTheAgentIsDown(t *testing.T) {
 
 func TestFailedSetupFailsTheTest(t *testing.T) {
 	expectFailure(t, func(t testing.TB) { Start(t, Config{}).Put("", "blue") }, "Missing key name")
-	expectFailure(t, func(t testing.TB) { Start(t, Config{}).Register(Service{Name: "web", Status: "fine"}) }, "400")
+	expectFailure(t, func(t testing.TB) { Start(t, Config{}).Register(Service{Name: "web", Status: "fine"}) }, `not "fine"`)
 	expectFailure(t, func(t testing.TB) {
 		c := Start(t, Config{})
 		c.Inject(Crash("s1"))
@@ -194,8 +194,10 @@ func TestSharedClusterKeepsItsDataButNotItsFaults(t *testing.T) {
 	for _, selector := range []string{"follower", "leader", "all", "c1"} {
 		t.Run(selector, func(t *testing.T) {
 			c := shared.Use(t)
-			if slices.ContainsFunc(c.agentStates(""), func(a agentState) bool { return a.Name != "c1" && !a.Voter }) {
-				t.Error("a server has no vote")
+			var state struct{ Agents []struct{ Voter bool } }
+			c.must("GET", "/cluster?agents=s1,s2,s3", nil, &state)
+			if got := fmt.Sprint(state.Agents); got != "[{true} {true} {true}]" {
+				t.Errorf("the servers' votes are %s", got)
 			}
 			expectResponse(t, c, "GET", "/v1/kv/color?raw&consistent", "", 200, "blue")
 			c.Verify(Match{}, Exactly(1))

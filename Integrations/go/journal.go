@@ -4,7 +4,6 @@ package fakeconsul
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"maps"
 	"net/http"
@@ -55,9 +54,13 @@ type Match struct {
 // setup.
 func (c *Control) Requests(match Match) []Request {
 	c.t.Helper()
-	requests, err := c.requests(match)
-	if err != nil {
-		c.t.Fatalf("fakeconsul: reading the journal: %v", err)
+	var entries []entry
+	c.must(http.MethodGet, "/journal?"+match.query(), nil, &entries)
+
+	requests := make([]Request, len(entries))
+	for i, entry := range entries {
+		requests[i] = entry.Request
+		requests[i].Duration = time.Duration(entry.Duration)
 	}
 	return requests
 }
@@ -65,25 +68,7 @@ func (c *Control) Requests(match Match) []Request {
 // An entry is a request as the control API encodes it.
 type entry struct {
 	Request
-	Duration string
-}
-
-func (c *Control) requests(match Match) ([]Request, error) {
-	var entries []entry
-	if err := c.Do(context.Background(), http.MethodGet, "/journal?"+match.query(), nil, &entries); err != nil {
-		return nil, err
-	}
-
-	requests := make([]Request, len(entries))
-	for i, entry := range entries {
-		duration, err := time.ParseDuration(cmp.Or(entry.Duration, "0"))
-		if err != nil {
-			return nil, err
-		}
-		requests[i] = entry.Request
-		requests[i].Duration = duration
-	}
-	return requests, nil
+	Duration duration
 }
 
 // fields returns the filters that have the same form in a query and in JSON.

@@ -26,6 +26,7 @@ type app struct {
 
 	color    atomic.Value
 	isLeader atomic.Bool
+	backends atomic.Pointer[[]int]
 }
 
 func newApp(addr string, isBroken bool) *app {

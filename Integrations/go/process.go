@@ -5,6 +5,7 @@ package fakeconsul
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -34,14 +35,10 @@ const (
 // need, and exits when its standard input closes. The cluster therefore stops even if the test binary is killed.
 const keepAliveScript = "env | grep ^CONSUL_; echo; exec cat > /dev/null"
 
-// Consul's clients take their token from these variables.
-var tokenVariables = []string{"CONSUL_HTTP_TOKEN", "CONSUL_HTTP_TOKEN_FILE", "CONSUL_TOKEN"}
-
 // A process is a running fake-consul. It belongs to no test, so that several tests can share it.
 type process struct {
 	Endpoints
-	agent string // the name of the agent at Addr
-	seed  uint64
+	seed uint64
 
 	controlAddr  string
 	controlToken string
@@ -53,7 +50,12 @@ type process struct {
 }
 
 func newProcess() *process {
-	return &process{client: http.Client{Transport: &http.Transport{}, Timeout: requestTimeout}, exited: make(chan struct{})}
+	return &process{exited: make(chan struct{}), client: http.Client{
+		Transport: &http.Transport{},
+		Timeout:   requestTimeout,
+		// An agent's redirect names a path that the control address doesn't have.
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}}
 }
 
 // startProcess returns when the cluster has a leader.
@@ -68,13 +70,6 @@ func startProcess(config Config) (*process, error) {
 	if err := p.start(config); err != nil {
 		p.stop()
 		return nil, err
-	}
-	for _, name := range tokenVariables {
-		if p.Token != "" && os.Getenv(name) != "" {
-			p.stop()
-			return nil, fmt.Errorf("%s is set, so your code would have a token that the test didn't give it. "+
-				"Unset the variable. A test can set it after the cluster has started.", name)
-		}
 	}
 	return p, nil
 }
@@ -97,6 +92,15 @@ func (p *process) start(config Config) error {
 	args := []string{"run", fmt.Sprintf("-sim-seed=%d", p.seed), "-sim-ready-file=" + readyFile}
 	if config.SeedData != "" {
 		args = append(args, "-sim-seed-data="+config.SeedData)
+	}
+	if config.Datacenter != "" {
+		args = append(args, "-datacenter="+config.Datacenter)
+	}
+	if len(config.Datacenters) > 0 {
+		args = append(args, datacentersFlag(config.Datacenters))
+	}
+	if config.Port != 0 {
+		args = append(args, fmt.Sprintf("-sim-port=%d", config.Port))
 	}
 	if config.HTTPS {
 		flags, err := p.createCertificates(path, folder)
@@ -132,7 +136,27 @@ func (p *process) start(config Config) error {
 	if i := slices.IndexFunc(p.Agents, func(a Agent) bool { return a.Addr == p.Addr }); i >= 0 {
 		p.useAgent(i)
 	}
-	return nil
+	return p.checkEnvironment()
+}
+
+func datacentersFlag(datacenters []Datacenter) string {
+	var sizes []string
+	for _, d := range datacenters {
+		sizes = append(sizes, fmt.Sprintf("%s=%d+%d", d.Name, cmp.Or(d.Servers, 1), d.Clients))
+	}
+	return "-sim-datacenters=" + strings.Join(sizes, ",")
+}
+
+// checkEnvironment lets the cluster reject variables from which the code under test would take an ACL token.
+func (p *process) checkEnvironment() error {
+	names := []string{}
+	for _, entry := range os.Environ() {
+		if name, value, _ := strings.Cut(entry, "="); value != "" {
+			names = append(names, name)
+		}
+	}
+	control := Control{send: p.send}
+	return control.Do(context.Background(), http.MethodPost, "/environment", map[string]any{"variables": names}, nil)
 }
 
 func (p *process) stop() {
@@ -278,19 +302,11 @@ func (p *process) readReadyFile(path string) error {
 // useAgent makes an agent the one for the code under test.
 func (p *process) useAgent(index int) {
 	agent := p.Agents[index]
-	p.agent, p.Addr, p.HTTPSAddr = agent.Name, agent.Addr, agent.HTTPSAddr
+	p.Addr, p.HTTPSAddr, p.DNSAddr = agent.Addr, agent.HTTPSAddr, agent.DNSAddr
 }
 
-func (p *process) sendToControl(ctx context.Context, method, target string, body []byte) (int, []byte, error) {
-	return p.send(ctx, method, target, "", body)
-}
-
-// sendToAgent sends a request of the test's setup, which wire rules and the journal ignore.
-func (p *process) sendToAgent(ctx context.Context, agent, token, method, path string, body []byte) (int, []byte, error) {
-	return p.send(ctx, method, "/sim/v1/agents/"+agent+path, token, body)
-}
-
-func (p *process) send(ctx context.Context, method, target, token string, body []byte) (int, []byte, error) {
+// send sends a request to the control API.
+func (p *process) send(ctx context.Context, method, target string, body []byte) (int, []byte, error) {
 	// Another cluster may have the ports of one that has exited.
 	select {
 	case <-p.exited:
@@ -304,9 +320,6 @@ func (p *process) send(ctx context.Context, method, target, token string, body [
 	}
 	// A connection keeps the user agent of its first request, so all requests need the one of test helpers.
 	request.Header.Set("User-Agent", "fake-consul-helper")
-	if token != "" {
-		request.Header.Set("X-Consul-Token", token)
-	}
 	if p.controlToken != "" {
 		request.Header.Set("X-Sim-Token", p.controlToken)
 	}

@@ -3,19 +3,11 @@
 package fakeconsul
 
 import (
-	"context"
 	"fmt"
 	"net/http"
 	"os"
-	"slices"
 	"sync/atomic"
 	"testing"
-	"time"
-)
-
-const (
-	recoveryStep    = 2 * time.Second
-	maxRecoveryTime = 10 * time.Minute
 )
 
 // A Shared is a cluster that outlives a test, for an application that starts once for many tests.
@@ -56,40 +48,11 @@ func (s *Shared) Use(t testing.TB) *Cluster {
 	t.Cleanup(func() { s.isInUse.Store(false) })
 
 	c := newCluster(t, s.process)
-	c.ClearJournal()
+	c.must(http.MethodPost, "/test/begin", struct{}{}, nil)
 	t.Cleanup(func() {
 		t.Helper()
 		c.finish(s.config)
-		c.restore()
+		c.must(http.MethodPost, "/test/end", struct{}{}, nil)
 	})
 	return c
-}
-
-// restore undoes all faults, and advances the clock until the cluster works and can survive the next crash.
-func (c *Cluster) restore() {
-	c.t.Helper()
-	c.Heal()
-	c.Clock.Resume()
-	for range maxRecoveryTime / recoveryStep {
-		if c.hasRecovered() {
-			return
-		}
-		c.must(http.MethodPost, "/clock/advance", map[string]any{"by": recoveryStep.String(), "heartbeats": "keep"}, nil)
-	}
-	c.t.Errorf("fakeconsul: the shared cluster has not recovered from this test's faults. Use Start for this test.")
-}
-
-func (c *Cluster) hasRecovered() bool {
-	c.t.Helper()
-	// A server that was down returns without its vote.
-	lacksVote := func(agent agentState) bool { return agent.Role == "server" && !agent.Voter }
-	if !c.leader().isReady() || slices.ContainsFunc(c.agentStates(""), lacksVote) {
-		return false
-	}
-
-	// An agent holds the request while it knows no leader.
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-	defer cancel()
-	status, _, _ := c.process.sendToAgent(ctx, c.process.agent, c.Token, http.MethodGet, "/v1/catalog/nodes?consistent", nil)
-	return status == http.StatusOK
 }

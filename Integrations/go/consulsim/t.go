@@ -100,7 +100,7 @@ func (t *T) send(_ context.Context, method, target string, body []byte) (int, []
 		request["body"] = json.RawMessage(body)
 	}
 	perform := t.run.change
-	if method == http.MethodGet {
+	if method == http.MethodGet || target == "/sim/v1/test/check" {
 		perform = t.run.read
 	}
 
