@@ -11,12 +11,12 @@ import java.time.Duration;
 import java.util.*;
 import java.util.concurrent.*;
 import java.util.concurrent.locks.ReentrantLock;
-import java.util.regex.Pattern;
 import org.junit.jupiter.api.extension.*;
 
 /**
  * A JUnit extension with one simulated Consul cluster for the whole JVM. It heals the cluster after each test, and
- * keeps its data. All errors are {@link IllegalStateException}s, so field initializers can call every method.
+ * keeps its data. A test fails if one of its faults has had no effect, and a failure includes the cluster's report.
+ * All errors are {@link IllegalStateException}s, so field initializers can call every method.
  *
  * <pre>
  * &#64;RegisterExtension
@@ -24,14 +24,19 @@ import org.junit.jupiter.api.extension.*;
  * </pre>
  */
 public final class FakeConsul implements BeforeEachCallback, AfterEachCallback {
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+    /** An option of {@link #inject}. */
+    public enum FaultOption {
+        /** Lets the test pass even if the fault has had no effect. */
+        ALLOW_INCONCLUSIVE
+    }
+
+    private static final Duration START_TIMEOUT = Duration.ofSeconds(60);
+    private static final Duration REQUEST_TIMEOUT = Duration.ofMinutes(5);
     private static final String READY = "ready: ";
     // The cluster lives as long as this script. Its standard input closes with the JVM, even after a kill.
     private static final String SCRIPT = "echo \"" + READY
         + "$CONSUL_HTTP_ADDR $CONSUL_SIM_ADDR $CONSUL_SIM_MANAGEMENT_TOKEN $CONSUL_SIM_TOKEN\" && exec cat";
-    // Consul's clients take their token from these variables.
-    private static final List<String> TOKEN_VARIABLES =
-        List.of("CONSUL_HTTP_TOKEN", "CONSUL_HTTP_TOKEN_FILE", "CONSUL_TOKEN");
+    private static final int CONFLICT = 409;
     private static FakeConsul shared;
 
     /** The host and port of the agent for your client, such as {@code 127.0.0.1:39791}. */
@@ -47,7 +52,6 @@ public final class FakeConsul implements BeforeEachCallback, AfterEachCallback {
     private final Process process;
     private final String controlURL;
     private final String controlToken;
-    private final String datacenter;
     private final HttpClient client = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
     private final ReentrantLock testLock = new ReentrantLock();
 
@@ -82,53 +86,34 @@ public final class FakeConsul implements BeforeEachCallback, AfterEachCallback {
         controlURL = "http://" + values[1] + "/sim/v1";
         token = values[2];
         controlToken = values[3];
-        for (String name : TOKEN_VARIABLES) {
-            if (!token.isEmpty() && !System.getenv().getOrDefault(name, "").isEmpty()) {
-                process.destroy();
-                throw new IllegalStateException(
-                    name + " is set, so your code would have a token that the test didn't give it. Unset the variable.");
-            }
+        try {
+            checkEnvironment();
+        } catch (IllegalStateException error) {
+            process.destroy();
+            throw error;
         }
-        datacenter = findAgent("\"datacenter\": \"([^\"]+)\"[^{}]*\"http\": \"" + Pattern.quote(address) + "\"")
-            .orElseThrow(() -> new IllegalStateException("No agent has the address " + address));
     }
 
     /** Writes a key at the leader, so your client's agent may be down. Waits for an election if necessary. */
     public FakeConsul put(String key, String value) {
-        String path = "/v1/kv/" + URLEncoder.encode(key, UTF_8).replace("+", "%20");
-        retry("Cannot put " + key, () -> send("PUT", controlURL + "/agents/" + leader() + path, value, TIMEOUT));
+        sim("PUT", "/leader/v1/kv/" + URLEncoder.encode(key, UTF_8).replace("+", "%20"), value);
         return this;
     }
 
     /** Injects a fault, such as <code>{"kind":"crash","selector":"leader"}</code>, and returns its state as JSON. */
-    public String inject(String fault) {
-        return sim("POST", "/faults", fault);
+    public String inject(String fault, FaultOption... options) {
+        boolean allowsInconclusive = List.of(options).contains(FaultOption.ALLOW_INCONCLUSIVE);
+        return sim("POST", "/faults?allow_inconclusive=" + allowsInconclusive, fault);
     }
 
     /** Undoes all faults, lets the clock run at its normal rate, and waits until the cluster has recovered. */
     public void heal() {
-        sim("DELETE", "/faults", "");
-        sim("PUT", "/clock", "{\"mode\":\"running\"}");
-        String url = "http://" + address + "/v1/catalog/nodes?consistent";
-        retry("The cluster has not recovered", () -> {
-            send("GET", url, "", TIMEOUT);
-
-            // A server that was down returns without its vote, so the next crash would cost the quorum.
-            var server = findAgent("\"name\": \"([^\"]+)\"[^{}]*\"voter\": false,\\s*\"raft\": \\{");
-            if (server.isPresent()) {
-                sim("POST", "/clock/advance", "{\"by\":\"2s\",\"heartbeats\":\"keep\"}");
-                throw new IOException(server.get() + " is not a voter");
-            }
-        });
+        sim("POST", "/test/end", "{}");
     }
 
     /** Calls the control API, and returns its response: {@code sim("GET", "/faults", "")}. */
     public String sim(String method, String path, String json) {
-        try {
-            return send(method, controlURL + path, json, Duration.ofMinutes(5));
-        } catch (IOException error) {
-            throw new IllegalStateException(method + " " + path + " failed: " + error, error);
-        }
+        return successfulBody(send(method, path, json));
     }
 
     /** Runs one test at a time, even with parallel execution, because a fault affects all users of the cluster. */
@@ -144,10 +129,55 @@ public final class FakeConsul implements BeforeEachCallback, AfterEachCallback {
         }
         try {
             Thread.interrupted(); // An interrupt of the test must not leave its faults behind.
-            heal();
+            try {
+                check(context.getExecutionException());
+            } finally {
+                heal();
+            }
         } finally {
             testLock.unlock();
         }
+    }
+
+    /** Adds the report to a test's failure, or else fails the test if one of its faults has had no effect. */
+    private void check(Optional<Throwable> failure) {
+        var result = send("POST", "/test/check?format=text", "{}");
+        boolean isInconclusive = result.statusCode() == CONFLICT;
+        if (!isInconclusive) {
+            successfulBody(result).lines().filter(warning -> !warning.isBlank()).forEach(System.err::println);
+        }
+
+        if (failure.isPresent()) {
+            failure.get().addSuppressed(new Report(report()));
+        } else if (isInconclusive) {
+            throw new AssertionError("INCONCLUSIVE: " + result.body().strip()
+                + ". To accept that, pass FaultOption.ALLOW_INCONCLUSIVE to inject.\n" + report());
+        }
+    }
+
+    private String report() {
+        String seed = sim("GET", "/seed", "").replaceAll("\\D", ""); // The JDK has no JSON parser.
+        String text = sim("GET", "/test/report?format=text", "");
+        return "To use the same seed again, pass \"-sim-seed=" + seed + "\".\n" + text.strip();
+    }
+
+    /** Carries the report as a suppressed exception, which test runners print with the failure. */
+    @SuppressWarnings("serial")
+    private static final class Report extends Exception {
+        Report(String text) {
+            super(text, null, false, false);
+        }
+    }
+
+    /** Lets the cluster reject variables from which the code under test would take an ACL token. */
+    private void checkEnvironment() {
+        var names = new StringJoiner(",", "{\"variables\":[", "]}");
+        System.getenv().forEach((name, value) -> {
+            if (!value.isEmpty() && name.matches("\\w+")) {
+                names.add('"' + name + '"');
+            }
+        });
+        sim("POST", "/environment", names.toString());
     }
 
     private static Process launch(List<String> options) {
@@ -188,7 +218,7 @@ public final class FakeConsul implements BeforeEachCallback, AfterEachCallback {
         reader.setDaemon(true);
         reader.start();
 
-        String values = ready.completeOnTimeout(null, TIMEOUT.toSeconds(), TimeUnit.SECONDS).join();
+        String values = ready.completeOnTimeout(null, START_TIMEOUT.toSeconds(), TimeUnit.SECONDS).join();
         if (values == null) {
             process.toHandle().destroyForcibly();
             throw new IllegalStateException("fake-consul has exited, or has no leader after 60s." + output);
@@ -196,72 +226,32 @@ public final class FakeConsul implements BeforeEachCallback, AfterEachCallback {
         return values;
     }
 
-    private String leader() throws IOException {
-        String pattern = "\"name\": \"([^\"]+)\"[^{}]*\"datacenter\": \"" + Pattern.quote(datacenter)
-            + "\"[^{}]*\"leader\": true[^{}]*\"process\": \"running\"";
-        return findAgent(pattern).orElseThrow(() -> new IOException("there is no leader. Is the clock paused?"));
-    }
-
-    /** Returns the first group of a match in the list of agents. The JDK has no JSON parser. */
-    private Optional<String> findAgent(String pattern) {
-        var matches = Pattern.compile(pattern).matcher(sim("GET", "/cluster", "")).results();
-        return matches.map(match -> match.group(1)).findFirst();
-    }
-
-    private interface Attempt {
-        void run() throws IOException;
-    }
-
-    private static void retry(String problem, Attempt attempt) {
-        long start = System.nanoTime();
-        while (true) {
-            try {
-                attempt.run();
-                return;
-            } catch (IOException error) {
-                if (System.nanoTime() - start > TIMEOUT.toNanos()) {
-                    throw new IllegalStateException(problem + " after 60s: " + error, error);
-                }
-            }
-            try {
-                Thread.sleep(50);
-            } catch (InterruptedException error) {
-                throw interrupted(error);
-            }
-        }
-    }
-
-    /** Throws an {@link IOException} only if another attempt may succeed. */
-    private String send(String method, String url, String body, Duration timeout) throws IOException {
+    private HttpResponse<String> send(String method, String path, String body) {
         if (!process.isAlive()) {
             throw new IllegalStateException("fake-consul has exited with status " + process.exitValue());
         }
 
-        var request = HttpRequest.newBuilder(URI.create(url))
+        var request = HttpRequest.newBuilder(URI.create(controlURL + path))
             .method(method, HttpRequest.BodyPublishers.ofString(body))
             .header("User-Agent", "fake-consul-helper") // The journal's checks ignore these requests.
             .header("X-Consul-Token", token)
             .header("X-Sim-Token", controlToken)
-            .timeout(timeout);
-        HttpResponse<String> response;
+            .timeout(REQUEST_TIMEOUT);
         try {
-            response = client.send(request.build(), HttpResponse.BodyHandlers.ofString());
+            return client.send(request.build(), HttpResponse.BodyHandlers.ofString());
+        } catch (IOException error) {
+            throw new IllegalStateException(method + " " + path + " failed: " + error, error);
         } catch (InterruptedException error) {
-            throw interrupted(error);
+            Thread.currentThread().interrupt();
+            throw new IllegalStateException("Interrupted while waiting for fake-consul", error);
         }
-
-        if (response.statusCode() == 200) {
-            return response.body();
-        }
-        String message = method + " " + url + ": " + response.statusCode() + " " + response.body().strip();
-        if (response.statusCode() >= 500) {
-            throw new IOException(message);
-        }
-        throw new IllegalStateException(message);
     }
 
-    private static IllegalStateException interrupted(InterruptedException error) {
-        Thread.currentThread().interrupt();
-        return new IllegalStateException("Interrupted while waiting for fake-consul", error);
+    private static String successfulBody(HttpResponse<String> response) {
+        if (response.statusCode() != 200) {
+            throw new IllegalStateException(response.request().method() + " " + response.uri() + ": "
+                + response.statusCode() + " " + response.body().strip());
+        }
+        return response.body();
     }
 }

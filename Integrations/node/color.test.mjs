@@ -6,7 +6,7 @@ import { setTimeout } from "node:timers/promises";
 import { startConsul } from "./fake-consul.cjs";
 
 const consul = await startConsul();
-afterEach(() => consul.heal());
+afterEach((t) => consul.heal(t));
 after(() => consul.stop());
 
 test("the color can be read after the leader is lost", async () => {

@@ -7,6 +7,7 @@ const { spawn } = require("node:child_process");
 const { once } = require("node:events");
 const { request } = require("node:http");
 const { createInterface } = require("node:readline");
+const { text: readText } = require("node:stream/consumers");
 const { setTimeout: delay } = require("node:timers/promises");
 
 const TIMEOUT = 60_000;
@@ -14,8 +15,6 @@ const TIMEOUT = 60_000;
 // or with this process, even after a kill.
 const SCRIPT = `printf '%s\\t%s\\t%s\\t%s\\n' "$CONSUL_HTTP_ADDR" "$CONSUL_SIM_MANAGEMENT_TOKEN" \
   "$CONSUL_SIM_ADDR" "$CONSUL_SIM_TOKEN" && exec cat`;
-// Consul's clients take their token from these variables.
-const TOKEN_VARIABLES = ["CONSUL_HTTP_TOKEN", "CONSUL_HTTP_TOKEN_FILE", "CONSUL_TOKEN"];
 
 /**
  * Starts a cluster on free ports, and resolves when it has a leader.
@@ -59,13 +58,13 @@ async function startConsul(...options) {
   [child, ...child.stdio].forEach((handle) => handle.unref());
   const consul = new FakeConsul(child, ...line.split("\t"));
 
-  const variable = TOKEN_VARIABLES.find((name) => env[name]);
-  if (consul.token && variable) {
-    await consul.stop();
-    throw new Error(
-      `${variable} is set, so your code would have a token that the test didn't give it. ` +
-        "Unset the variable. A test can set it after the cluster has started.",
-    );
+  try {
+    // The cluster rejects variables from which the code under test would take an ACL token.
+    const variables = Object.keys(env).filter((name) => env[name]);
+    await consul.sim("POST", "/environment", { variables });
+  } catch (error) {
+    child.stdin.end();
+    throw error;
   }
   return consul;
 }
@@ -89,59 +88,72 @@ class FakeConsul {
 
   /** Writes a string or a Buffer at the leader. Waits for an election if necessary. */
   async put(key, value) {
-    await retry(`Cannot put ${key}`, async (signal) => {
-      const { agents } = await this.sim("GET", "/cluster");
-      const { datacenter } = agents.find((agent) => agent.http === this.address);
-      const leader = agents.find(
-        (agent) => agent.leader && agent.process === "running" && agent.datacenter === datacenter,
-      );
-      if (!leader) {
-        throw temporary(new Error("there is no leader. Is the clock paused?"));
-      }
-
-      const path = `/sim/v1/agents/${leader.name}/v1/kv/${encodeURIComponent(key)}`;
-      await this.#send("PUT", this.#controlAddress, path, value, signal);
-    });
+    await this.#send("PUT", `/leader/v1/kv/${encodeURIComponent(key)}`, value);
   }
 
-  /** Injects a fault, such as `{ kind: "crash", selector: "leader" }`, and returns its state. */
-  inject(fault) {
-    return this.sim("POST", "/faults", fault);
+  /**
+   * Injects a fault, such as `{ kind: "crash", selector: "leader" }`, and returns its state.
+   * With `allowInconclusive`, the test passes even if the fault has had no effect.
+   */
+  inject(fault, { allowInconclusive = false } = {}) {
+    return this.sim("POST", `/faults?allow_inconclusive=${allowInconclusive}`, fault);
   }
 
-  /** Undoes all faults, lets the clock run at its normal rate, and waits for the recovery. */
-  async heal() {
-    await this.sim("DELETE", "/faults");
-    await this.sim("PUT", "/clock", { mode: "running" });
-    const recovery = retry("The cluster has not recovered", async (signal) => {
-      await this.#send("GET", this.address, "/v1/catalog/nodes?consistent", "", signal);
-
-      // A server that was down returns without its vote, so the next crash would cost the quorum.
-      const { agents } = await this.sim("GET", "/cluster");
-      const server = agents.find((agent) => agent.raft && !agent.voter);
-      if (server) {
-        throw temporary(new Error(`${server.name} is not a voter`));
-      }
-    });
-
-    // In real time, this takes longer than test runners allow for a hook.
-    while ((await Promise.race([recovery, delay(100, "waiting")])) === "waiting") {
-      await this.sim("POST", "/clock/advance", { by: "5s", heartbeats: "keep" });
+  /**
+   * Ends a test: undoes all faults, lets the clock run at its normal rate, and waits for the
+   * recovery. It then throws if one of the faults has had no effect.
+   *
+   * @param [test] The context from `node:test`. If that test has failed, it gets the report.
+   */
+  async heal(test) {
+    try {
+      await this.#check(test);
+    } finally {
+      await this.sim("POST", "/test/end", {});
     }
+  }
+
+  /** Describes what has happened in the cluster since the last `heal`, for a failed test. */
+  async report() {
+    const { seed } = await this.sim("GET", "/seed");
+    const { text } = await this.sim("GET", "/test/report");
+    return `To use the same seed again, pass "-sim-seed=${seed}".\n${text}`;
   }
 
   /** Calls the control API, and returns its response: `sim("GET", "/faults")`. */
   async sim(method, path, body) {
-    const json = JSON.stringify(body);
-    return JSON.parse(await this.#send(method, this.#controlAddress, `/sim/v1${path}`, json));
+    return JSON.parse(await this.#send(method, path, JSON.stringify(body)));
   }
 
-  /** Stops the cluster. Throws if it has ended before. */
-  async stop() {
-    this.#requireRunning();
-    this.#child.ref();
-    this.#child.stdin.end();
-    await once(this.#child, "exit");
+  /**
+   * Stops the cluster. Throws if it has ended before, or if a fault since the last `heal` has had
+   * no effect.
+   *
+   * @param [test] As for `heal`.
+   */
+  async stop(test) {
+    try {
+      await this.#check(test);
+    } finally {
+      this.#requireRunning();
+      this.#child.ref();
+      this.#child.stdin.end();
+      await once(this.#child, "exit");
+    }
+  }
+
+  async #check(test) {
+    const { inconclusive, warnings } = await this.sim("POST", "/test/check", {});
+    warnings.forEach((warning) => console.warn(warning));
+
+    if (test?.error) {
+      (await this.report()).split("\n").forEach((line) => test.diagnostic(line));
+    } else if (inconclusive) {
+      throw new Error(
+        `INCONCLUSIVE: ${inconclusive}. To accept that, pass { allowInconclusive: true } to ` +
+          `inject.\n${await this.report()}`,
+      );
+    }
   }
 
   #requireRunning() {
@@ -151,7 +163,7 @@ class FakeConsul {
     }
   }
 
-  async #send(method, address, path, body = "", signal = undefined) {
+  async #send(method, path, body = "") {
     this.#requireRunning();
     const headers = {
       "Content-Length": Buffer.byteLength(body),
@@ -159,47 +171,16 @@ class FakeConsul {
       "X-Consul-Token": this.token,
       "X-Sim-Token": this.#controlToken,
     };
-    const outgoing = request(`http://${address}`, { method, path, headers, signal, agent: false });
+    const options = { method, path: `/sim/v1${path}`, headers, agent: false };
+    const outgoing = request(`http://${this.#controlAddress}`, options);
     outgoing.on("error", () => {}); // After the headers, the response reports the error too.
 
-    let response;
-    let text = "";
-    try {
-      [response] = await once(outgoing.end(body), "response");
-      for await (const chunk of response.setEncoding("utf8")) {
-        text += chunk;
-      }
-    } catch (error) {
-      throw temporary(error);
-    }
-
+    const [response] = await once(outgoing.end(body), "response");
+    const text = await readText(response);
     if (response.statusCode !== 200) {
-      const error = new Error(`${method} ${path}: ${response.statusCode} ${text.trim()}`);
-      throw response.statusCode >= 500 ? temporary(error) : error;
+      throw new Error(`${method} ${path}: ${response.statusCode} ${text.trim()}`);
     }
     return text;
-  }
-}
-
-function temporary(error) {
-  return Object.assign(error, { isTemporary: true });
-}
-
-async function retry(problem, attempt) {
-  const signal = AbortSignal.timeout(TIMEOUT);
-  for (;;) {
-    try {
-      await attempt(signal);
-      return;
-    } catch (error) {
-      if (!error.isTemporary) {
-        throw error;
-      }
-      await delay(50);
-      if (signal.aborted) {
-        throw new Error(`${problem} after 60s: ${error.message}`);
-      }
-    }
   }
 }
 

@@ -78,6 +78,12 @@ test("heal restores the cluster and the clock, and keeps the data", async () => 
   assert.deepEqual({ mode, rate }, { mode: "running", rate: 1 });
 });
 
+test("heal rejects a fault without effect, and still undoes it", async () => {
+  await consul.inject({ kind: "wire", rule: { action: "reset" } });
+  await assert.rejects(consul.heal(), /INCONCLUSIVE/);
+  assert.deepEqual(await consul.sim("GET", "/faults"), []);
+});
+
 test("a healed cluster survives the next crash", async () => {
   for (const selector of ["follower", "leader"]) {
     await consul.heal();
@@ -117,6 +123,18 @@ test("a wire rule delays and resets requests for a while", async () => {
   assert.equal(await read(consul.address, "color"), "blue");
 });
 
+test("a held write comes after a rival's write", async (t) => {
+  const { id } = await consul.inject({ kind: "wire", rule: { action: "hold", count: 1 } });
+  const write = fetch(`http://${consul.address}/v1/kv/contested?cas=0`, { method: "PUT" });
+  while ((await consul.sim("GET", `/faults/${id}`)).held === 0) {
+    await setTimeout(20, null, { signal: t.signal });
+  }
+
+  await consul.put("contested", "rival");
+  await consul.sim("DELETE", `/faults/${id}`);
+  assert.equal(await (await write).json(), false);
+});
+
 test("put keeps special characters", async () => {
   await consul.put("odd/a b+c?d#e%f,ä", '"€"\n');
   assert.equal(await read(consul.address, "odd/a%20b%2Bc%3Fd%23e%25f,%C3%A4"), '"€"\n');
@@ -137,6 +155,13 @@ test("a cluster with tokens and two datacenters works until it is stopped", asyn
 
   await other.stop();
   await assert.rejects(other.heal(), /fake-consul has exited/);
+});
+
+test("a cluster has the chosen datacenter", async (t) => {
+  const other = await startConsul("-datacenter", "berlin");
+  t.after(() => other.stop());
+  const response = await fetch(`http://${other.address}/v1/catalog/datacenters`);
+  assert.deepEqual(await response.json(), ["berlin"]);
 });
 
 test("a cluster starts with seed data", async (t) => {

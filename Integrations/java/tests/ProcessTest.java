@@ -4,10 +4,12 @@ package tests;
 import static org.junit.jupiter.api.Assertions.*;
 
 import fakeconsul.FakeConsul;
+import java.lang.reflect.Proxy;
 import java.nio.file.*;
 import java.util.*;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtensionContext;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests the start and the end of the cluster, which need a JVM of their own. */
@@ -15,11 +17,14 @@ class ProcessTest {
     /** Starts a cluster, and runs one test, which lasts until the standard input closes. */
     public static void main(String[] options) throws Exception {
         var consul = FakeConsul.shared(options).put("color", "blue");
-        consul.beforeEach(null);
+        // The extension only asks the context for the test's exception.
+        var context = (ExtensionContext) Proxy.newProxyInstance(ProcessTest.class.getClassLoader(),
+            new Class<?>[] {ExtensionContext.class}, (proxy, method, arguments) -> Optional.empty());
+        consul.beforeEach(context);
         String query = System.getenv().getOrDefault("TEST_QUERY", "color?raw&token=" + consul.token);
         System.out.println(new Client(consul.address).get("kv/" + query));
         System.in.read();
-        consul.afterEach(null);
+        consul.afterEach(context);
     }
 
     static Process startJVM(Map<String, String> variables, String... options) throws Exception {
@@ -70,6 +75,13 @@ class ProcessTest {
     void clusterStartsWithSeedData(@TempDir Path folder) throws Exception {
         Files.writeString(Files.createDirectory(folder.resolve("kv")).resolve("seeded"), "blue");
         var jvm = startJVM(Map.of("TEST_QUERY", "seeded?raw"), "-sim-seed-data", folder.toString());
+        jvm.getOutputStream().close();
+        assertEquals("blue", jvm.inputReader().readLine());
+    }
+
+    @Test
+    void clusterHasTheChosenDatacenter() throws Exception {
+        var jvm = startJVM(Map.of("TEST_QUERY", "color?raw&dc=berlin"), "-datacenter", "berlin");
         jvm.getOutputStream().close();
         assertEquals("blue", jvm.inputReader().readLine());
     }
