@@ -44,12 +44,14 @@ let package = Package(
                 + ["API", "Shell", "World", "Mesh", "Consul", "Base"].map { $0 + "/README.md" },
             swiftSettings: .lean
         ),
+        // Replaces functions of Dispatch, so only tests may link it.
+        .target(name: "CFakeConsulSleeps", dependencies: ["CFakeConsulLinux"]),
         // Replaces functions of the C library, so only a test target that asks for it may link it.
-        .target(name: "FakeConsulSystemClocks"),
+        .target(name: "FakeConsulSystemClocks", dependencies: ["CFakeConsulLinux", "CFakeConsulSleeps"]),
         // Apart from FakeConsul, so that only tests link the testing library.
         .target(
             name: "FakeConsulTesting",
-            dependencies: ["FakeConsul"],
+            dependencies: ["FakeConsul", .target(name: "CFakeConsulSleeps", condition: .when(platforms: [.linux]))],
             exclude: ["Debian"],
             linkerSettings: .debianFallback
         ),
@@ -88,7 +90,7 @@ let package = Package(
         ),
         .executableTarget(name: "TracerProbe", path: "Tests/TracerProbe"),
         .tests("FakeConsulTests", using: ["FakeConsulHarness", "FakeConsulSystemClocks", "Scenarios"]),
-        .tests("FakeConsulTestingTests", using: ["FakeConsulTesting", "Scenarios"]),
+        .tests("FakeConsulTestingTests", using: ["FakeConsulTesting", "FakeConsulSystemClocks", "Scenarios"]),
         .tests("ScenariosTests", using: ["Scenarios"]),
         .tests("ExamTests", using: ["FakeConsulExam"]),
         .tests("TracerTests", using: ["FakeConsulTracer", "TracerProbe"]),

@@ -16,6 +16,14 @@ let package = Package(
                 .product(name: "Scenarios", package: "fake-consul"),
             ]
         ),
+        // Apart from the others, because it replaces the system's clocks.
+        .executableTarget(
+            name: "VirtualHour",
+            dependencies: [
+                .product(name: "FakeConsul", package: "fake-consul"),
+                .product(name: "FakeConsulSystemClocks", package: "fake-consul"),
+            ]
+        ),
         .executableTarget(name: "Corpus", dependencies: [.product(name: "FakeConsul", package: "fake-consul")]),
     ],
     swiftLanguageModes: [.v6]

@@ -17,4 +17,16 @@ bool fake_consul_try_set_thread_time(long long nanoseconds) {
     fake_consul_set_thread_time(nanoseconds);
     return true;
 }
+
+static const struct fake_consul_sleep_hooks *_Atomic installed_hooks;
+
+void fake_consul_set_sleep_hooks(struct fake_consul_sleep_hooks hooks) {
+    static struct fake_consul_sleep_hooks storage;
+    storage = hooks;
+    installed_hooks = &storage;
+}
+
+const struct fake_consul_sleep_hooks *fake_consul_sleep_hooks(void) {
+    return installed_hooks;
+}
 #endif

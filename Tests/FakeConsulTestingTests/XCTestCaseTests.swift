@@ -2,6 +2,7 @@
 
 #if canImport(XCTest)
 import FakeConsul
+import FakeConsulTestSupport
 import FakeConsulTesting
 import XCTest
 
@@ -29,6 +30,24 @@ final class XCTestCaseTests: XCTestCase {
 
     func testBlocking_letsTheMainActorRun() throws {
         XCTAssertEqual(try startFakeConsul().blocking { _ in await MainActor.run { 7 } }, 7)
+    }
+
+    func testVirtualClock_worksInsideAClosure() async throws {
+        try XCTSkipUnless(TestSystem.isLinux)
+
+        try await withFakeConsul(clock: .virtual) { consul in
+            let start = Date()
+            let sleeper = Task { try await Task.sleep(for: .seconds(3_600)) }
+            try await consul.advance(by: .seconds(3_600))
+            try await sleeper.value
+            XCTAssertEqual(Date().timeIntervalSince(start), 3_600, accuracy: 0.001)
+        }
+    }
+
+    func testVirtualClock_isAnError_withoutAClosure() {
+        XCTAssertThrowsError(try startFakeConsul(clock: .virtual)) { error in
+            XCTAssertTrue("\(error)".contains("withFakeConsul(clock: .virtual)"), "\(error)")
+        }
     }
 
     func testForEach_runsEverySeed() async throws {

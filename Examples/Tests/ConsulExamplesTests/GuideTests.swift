@@ -45,8 +45,7 @@ func givesUpOnASlowAgent() async throws {
 func watchSurvivesALeaderCrash() async throws {
     let consul = try FakeConsul.current
     let client = DiscoveryClient(url: consul.url)
-    let watch = Task { try await client.watch("web", clock: consul.clock) }
-    defer { watch.cancel() }
+    consul.spawn { try await client.watch("web", clock: consul.clock) }
     try await consul.wait(for: .blockedQueries(1))
 
     try await consul.inject(.crash(.leader))
@@ -60,8 +59,7 @@ func watchSurvivesALeaderCrash() async throws {
 func watchWithRealTimersSurvivesARestart() async throws {
     let consul = try FakeConsul.current
     let client = DiscoveryClient(url: consul.url)
-    let watch = Task { try await client.watch("web", clock: ContinuousClock()) }
-    defer { watch.cancel() }
+    consul.spawn { try await client.watch("web", clock: ContinuousClock()) }
     try await consul.wait(for: .blockedQueries(1))
 
     try await consul.inject(.restart("c1"))

@@ -18,6 +18,33 @@
    Returns false if the program does not link the product FakeConsulSystemClocks. */
 bool fake_consul_try_set_thread_time(long long nanoseconds);
 
+/* A sleep of a Swift task, which CFakeConsulSleeps has taken from Dispatch. */
+struct fake_consul_sleep {
+    /* The nanoseconds until its deadline, on the clock that the task sees. */
+    long long duration;
+    /* The runtime's job that ends the sleep. */
+    void *job;
+    /* Must be called once, from any thread. The job runs after a real delay, or at its own deadline if that is negative. */
+    void (*start)(struct fake_consul_sleep *sleep, long long delay);
+    /* Must be set before that. The function is called with the owner, just before the job runs. */
+    void (*will_end)(void *owner);
+    void *owner;
+};
+
+/* The library's functions for CFakeConsulSleeps and FakeConsulSystemClocks. They are called on the task's thread. */
+struct fake_consul_sleep_hooks {
+    /* Returns true to take the timer that would call this function. */
+    bool (*claims)(const void *work);
+    void (*take)(struct fake_consul_sleep *sleep);
+    /* Returns the calling task's virtual time in nanoseconds since 1970, or 0 if it has none. */
+    long long (*task_time)(void);
+};
+
+/* Must be called only once. */
+void fake_consul_set_sleep_hooks(struct fake_consul_sleep_hooks hooks);
+/* Returns null before that call. */
+const struct fake_consul_sleep_hooks *fake_consul_sleep_hooks(void);
+
 /* Waits for at most so many nanoseconds; negative waits for ever. Kernels before 5.11 know milliseconds only: there the
    wait is rounded up, so that a deadline is never early. */
 static inline int fake_consul_epoll_wait(int descriptor, struct epoll_event *events, int capacity, long long nanoseconds) {

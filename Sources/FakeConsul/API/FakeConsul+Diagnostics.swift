@@ -15,10 +15,14 @@ extension FakeConsul {
     /// A test that has forgotten to pass on its manual clock can pass, because its client does next to nothing.
     private func warnIfClockIsUnused() {
         guard host.clock.isManual, host.world.journalReader.skippedTimeGap(in: .all) != nil else { return }
+        if let gap = host.world.journalReader.lateSleepGap(since: nil) {
+            return warn(gap)
+        }
 
         warn(
             "the manual clock has skipped time, but no code has taken consul.clock, so a client with timers has missed "
-                + "that time. Pass consul.clock to your client. If it has no timers, use the default clock"
+                + "that time. Pass consul.clock to your client, or use clock: .virtual. If it has no timers, use the "
+                + "default clock"
         )
     }
 
@@ -47,6 +51,18 @@ extension FakeConsul {
 
         let clockNotes = host.clock.virtual.isPaused ? waits.map(StalledRequests.note) : []
         let skips = world.journalReader.skippedTimeGap(in: .all).map { [$0] } ?? []
-        return [denials, clockNotes, skips].flatMap { $0.unique.prefix(Self.maxNotesOfEachKind) }
+        return [denials, clockNotes, skips, realClockNotes].flatMap { $0.unique.prefix(Self.maxNotesOfEachKind) }
+    }
+
+    /// Code that sleeps on the clock may measure its time with the system's clocks.
+    private var realClockNotes: [String] {
+        guard !testClock.isVirtual, presence.isClockTaken, host.clock.hasHadSleeper,
+            let skip = world.cluster.journal.skippedTime.summary()
+        else { return [] }
+
+        return [
+            "\(skip), which Date() and ContinuousClock.now don't show. If your code reads them, use clock: .virtual, or "
+                + "let it read the clock that it sleeps on"
+        ]
     }
 }

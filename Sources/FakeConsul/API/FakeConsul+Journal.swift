@@ -15,7 +15,8 @@ extension FakeConsul {
     /// Requests of the typed helpers, such as `kv.put`, don't count. To pass an expectation of 0, a client must have
     /// sent some other request, possibly before the journal was cleared.
     ///
-    /// If no code has taken ``clock``, all timers are real, so the clients miss the time that an advance skips. Pass
+    /// A client with real timers misses the time that an advance skips. That is assumed if a `Task.sleep` would have
+    /// ended in that time, or if the clock is not virtual and no code has taken ``clock``. Pass
     /// `allowsSkippedTime: true` if your client would not have sent anything in that time.
     ///
     /// - Throws: ``FakeConsulError`` with the code `verificationFailed`, or `inconclusive` if no request matches, or if
@@ -35,13 +36,13 @@ extension FakeConsul {
         let result = check(filter, expectation, countsSkippedTime: !allowsSkippedTime)
         guard !result.isPass else { return }
 
-        let advice = result.lacksOnlySkippedTime ? ". If no real timer was running, pass allowsSkippedTime: true" : ""
+        let advice = result.lacksOnlySkippedTime ? Self.adviceToAllowSkippedTime : ""
         let reason =
             "\(match.summary): \(result.verdict.reason)\(advice)" + world.journalReader.nearestRequests(to: match)
         let error =
             result.verdict.isFailure
             ? FakeConsulError(.verificationFailed, reason)
-            : FakeConsulError(.inconclusive, Verdict.inconclusive(reason).description)
+            : FakeConsulError.inconclusive(reason)
         throw error.located(at: .init(filePath: filePath, line: line))
     }
 

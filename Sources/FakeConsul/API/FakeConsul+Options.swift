@@ -146,6 +146,12 @@ extension FakeConsul {
         /// The clock moves only when the test advances it or waits for a condition. Agents still respond to requests,
         /// except those that wait for time to pass, such as blocking queries.
         case manual
+        /// A manual clock that the test's tasks follow without a change to their code: `Task.sleep`, `Date()`,
+        /// `ContinuousClock` and `SuspendingClock` use virtual time. A sleep of the test's own task advances the clock.
+        ///
+        /// It needs Linux, the product `FakeConsulSystemClocks`, and `withFakeConsul` or the trait. Detached tasks,
+        /// and the timers of Dispatch, SwiftNIO and `URLSession`, stay in real time.
+        case virtual
     }
 }
 
@@ -168,7 +174,7 @@ extension FakeConsul.Options {
         let defaultPolicy = acl == .denyByDefault ? "deny" : "allow"
         simulation["acl"] = acl == .disabled ? nil : .string(defaultPolicy)
         simulation["cold_start"] = startsCold ? .bool(true) : nil
-        simulation["paused"] = clock == .manual ? .bool(true) : nil
+        simulation["paused"] = clock.isPaused ? .bool(true) : nil
         simulation["record"] = recordingFile.map { .string($0) }
 
         do throws(FormatError) {

@@ -6,13 +6,18 @@ extension FakeConsul {
 
     /// Lets the clock run, or stops it so that only the test moves it.
     ///
-    /// - Throws: ``FakeConsulError`` if the rate is out of range, or inside `simulate`.
+    /// The tasks of a test that has started with ``ClockMode/virtual`` follow the clock in every mode.
+    ///
+    /// - Throws: ``FakeConsulError`` if the rate is out of range, for `.virtual` unless the test has started with it,
+    ///   or inside `simulate`.
     public func setClock(_ mode: ClockMode) throws(FakeConsulError) {
         let host = try hostOutsideSimulation("setClock")
         try mode.check()
 
         switch mode {
-        case .manual:
+        case .virtual where !testClock.isVirtual:
+            throw FakeConsulError(".virtual must be chosen when the test starts", field: "clock")
+        case .manual, .virtual:
             host.pause()
         case .running(let rate):
             host.resume(rate: rate)
@@ -24,7 +29,7 @@ extension FakeConsul {
     /// Everything that falls due happens in order: TTLs expire, blocking queries time out, and clients that sleep on
     /// ``clock`` wake up. After each wake-up, response and probe of a health check, the clock stops until no code in
     /// this process can run. So one long advance equals many short ones, and parallel tests may have to wait for each
-    /// other. Real timers, such as `Task.sleep`, don't follow the clock.
+    /// other. `Task.sleep` only follows the clock with ``ClockMode/virtual``.
     ///
     /// ```swift
     /// try await consul.advance(by: .seconds(30))                                          // no client sends any
@@ -48,9 +53,11 @@ extension FakeConsul {
     ) async throws {
         try await called(at: filePath, line) {
             _ = try hostOutsideSimulation("advance")
+            try tasks.checkNoneHasFailed()
             if duration > .zero {
                 try await awaitNewClients()
                 try await advance(.by(duration), heartbeats, limit: nil)
+                try tasks.checkNoneHasFailed()
             }
         }
     }
@@ -69,31 +76,52 @@ extension FakeConsul {
     /// - Parameters:
     ///   - duration: how far to advance.
     ///   - description: describes the condition in the error message.
+    ///   - allowsSkippedTime: true if no real timer of your clients would have expired in that time.
     ///   - filePath: the caller's file, for the error.
     ///   - line: the caller's line.
     ///   - isolation: the actor that `condition` runs on.
     ///   - condition: the condition.
     /// - Throws: ``FakeConsulError`` with the code `verificationFailed`, and the clock then stays at the time of the
-    ///   violation; any error of `condition`; or an error of the plain `advance`.
+    ///   violation; with the code `inconclusive` if a client with real timers may have missed that time; any error of
+    ///   `condition`; or an error of the plain `advance`.
     public func advance(
         by duration: Duration,
         always description: String,
+        allowsSkippedTime: Bool = false,
         filePath: String = #filePath,
         line: Int = #line,
         isolation: isolated (any Actor)? = #isolation,
         _ condition: () async throws -> Bool
     ) async throws {
         let start = now
+        let name = GoQuote.quote(description)
         var limit = start
         repeat {
             try await step(upTo: limit, filePath: filePath, line: line)
             guard try await condition() else {
                 let time = GoDuration.format(.milliseconds((now - start).milliseconds))
-                let reason = "\(GoQuote.quote(description)) was false after \(time) of \(GoDuration.format(duration))"
-                throw FakeConsulError(.verificationFailed, reason).called(at: filePath, line)
+                let reason = "\(name) was false after \(time) of \(GoDuration.format(duration))"
+                let gap = allowsSkippedTime ? nil : await lateSleepGap(since: start)
+                let error = gap.map { FakeConsulError.inconclusive("\(reason), but \($0)") }
+                throw (error ?? FakeConsulError(.verificationFailed, reason)).called(at: filePath, line)
             }
             limit = min(start + duration, now + .seconds(1))
         } while now < start + duration
+
+        let period = JournalMatch(.all, since: start)
+        if !allowsSkippedTime, let gap = await run({ $0.world.journalReader.skippedTimeGap(in: period) }) {
+            let reason = "\(name) was always true, but \(gap)\(Self.adviceToAllowSkippedTime)"
+            throw FakeConsulError.inconclusive(reason).called(at: filePath, line)
+        }
+    }
+
+    static let adviceToAllowSkippedTime = ". If no real timer was running, pass allowsSkippedTime: true"
+
+    /// Describes a real sleep that may explain why a condition is false: its task has missed skipped time since the
+    /// check began, or is still waiting for a deadline that the clock has skipped.
+    func lateSleepGap(since start: Instant) -> String? {
+        let overdue = host.clock.lateSleeps.first(where: \.isPending)?.deadline
+        return world.journalReader.lateSleepGap(since: min(start, overdue ?? start))
     }
 
     /// Advances the clock to the next event, but no further than the limit.
@@ -104,6 +132,7 @@ extension FakeConsul {
                 try await awaitNewClients()
             }
             try await advance(.nextEvent(limit: limit), .lapse, limit: World.maxEventsPerAdvance)
+            try tasks.checkNoneHasFailed()
         }
     }
 
@@ -143,9 +172,11 @@ extension FakeConsul {
             // A client that is just starting may schedule the next event.
             try await awaitNewClients()
             try await advance(.nextEvent(limit: now), .lapse, limit: nil)
+            try tasks.checkNoneHasFailed()
             guard let next = host.nextEvent else { throw FakeConsulError.noNextEvent }
 
             try await advance(.nextEvent(limit: next), heartbeats, limit: World.maxEventsPerAdvance)
+            try tasks.checkNoneHasFailed()
             return now
         }
     }
@@ -213,11 +244,12 @@ extension FakeConsul {
     /// The simulation's clock. Pass it to clients that accept a `Clock`, so that they sleep in virtual time.
     ///
     /// ```swift
-    /// Task { try await worker.run(clock: consul.clock) }  // renews its session every 5 seconds
-    /// try await consul.advance(by: .seconds(60))          // it wakes up 12 times, and keeps its lock
+    /// consul.spawn { try await worker.run(clock: consul.clock) }  // renews its session every 5 seconds
+    /// try await consul.advance(by: .seconds(60))                  // it wakes up 12 times, and keeps its lock
     /// ```
     ///
-    /// Once any code has taken this clock, all clients of the test are trusted to use it for all of their timers.
+    /// Once any code has taken this clock, the test's clients are trusted to have no real timers, apart from the sleeps
+    /// that fake-consul observes.
     public nonisolated var clock: Clock {
         presence.recordClockTaken()
         return ownClock
@@ -297,8 +329,22 @@ extension FakeConsul {
     }
 }
 
+extension FakeConsulError {
+    static func inconclusive(_ reason: String) -> Self {
+        FakeConsulError(.inconclusive, Verdict.inconclusive(reason).description)
+    }
+}
+
 extension FakeConsul.ClockMode {
+    var isPaused: Bool { self == .manual || self == .virtual }
+
     func check() throws(FakeConsulError) {
+        if self == .virtual, let obstacle = TestClock.obstacleToVirtualTime {
+            throw FakeConsulError(
+                ".virtual \(obstacle). Otherwise, use .manual, and pass consul.clock to your client",
+                field: "clock"
+            )
+        }
         if case .running(let rate) = self, !VirtualClock.rates.contains(rate) {
             throw FakeConsulError("must be from 0.001 to 1000000, not \(rate)", field: "rate")
         }

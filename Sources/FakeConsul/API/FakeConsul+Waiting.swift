@@ -10,7 +10,7 @@ extension FakeConsul {
     /// ```
     ///
     /// If the clock is manual, this advances it from event to event, no further than needed. Clients finish their
-    /// work before each step. If only clients can meet the condition, the clock does not move.
+    /// work before each step.
     ///
     /// - Parameters:
     ///   - condition: the condition.
@@ -18,8 +18,8 @@ extension FakeConsul {
     ///     covers an election, which takes about 10 seconds with Consul's default timing.
     ///   - filePath: the caller's file, for the error.
     ///   - line: the caller's line.
-    /// - Throws: ``FakeConsulError`` with the code `timedOut` and the state that was found instead, or
-    ///   `CancellationError`.
+    /// - Throws: ``FakeConsulError`` with the code `timedOut` and the state that was found instead, or `inconclusive`
+    ///   if a real `Task.sleep` would have ended in the time that the clock has skipped; or `CancellationError`.
     public func wait(
         for condition: Condition,
         within limit: Duration = .seconds(30),
@@ -28,6 +28,10 @@ extension FakeConsul {
     ) async throws {
         guard condition.minimum > 0 else {
             throw FakeConsulError("at least \(condition.minimum) is always true; to wait for none, use wait(until:)")
+        }
+        if condition.expectsClient {
+            // The clock must not run ahead of a client that is still starting.
+            presence.recordClient()
         }
         try await wait(within: limit, cause: condition.cause, at: .init(filePath: filePath, line: line)) {
             condition.unmet(self)
@@ -98,7 +102,7 @@ extension FakeConsul {
         var wait = Wait(cause: cause, start: now, realStart: loop.clock.now, limit: limit)
         let simulation = loop.simulation
         try simulation?.checkCurrentTask(waitingFor: "a condition", at: nil)
-        if simulation == nil, cause != .clients, time({ $0.isPaused }) {
+        if simulation == nil, time({ $0.isPaused }) {
             try await awaitNewClients()
         }
 
@@ -137,6 +141,7 @@ extension FakeConsul {
     ) async throws {
         let (limit, simulation) = (wait.limit, loop.simulation)
         while true {
+            try tasks.checkNoneHasFailed()
             let checkedAt = ownClock.now
             guard let unmet = try await unmet() else { return }
             try Task.checkCancellation()
@@ -153,8 +158,10 @@ extension FakeConsul {
             guard canContinue else {
                 let nearest = await run { unmet.request.map($0.host.world.journalReader.nearestRequests) ?? "" }
                 let actual = unmet.actual.isEmpty ? "" : ": " + unmet.actual
-                let reason = "\(unmet.missing) \(GoDuration.format(limit))\(actual)\(nearest)"
-                let error = FakeConsulError(.timedOut, reason)
+                let reason = "\(unmet.missing) \(GoDuration.format(limit))\(actual)"
+                let gap = wait.cause == .either ? await lateSleepGap(since: wait.start) : nil
+                let error: FakeConsulError =
+                    gap.map { .inconclusive("\(reason), but \($0)\(nearest)") } ?? .init(.timedOut, reason + nearest)
                 throw simulation == nil ? error.located(at: location) : error
             }
         }
@@ -185,9 +192,9 @@ extension FakeConsul {
         let clients = host.clock.clients
         let realNow = loop.clock.now
         let waited = realNow - wait.realStart
-        let hasTimeLeft = wait.cause != .clients && host.now < wait.start + wait.limit
+        let hasTimeLeft = host.now < wait.start + wait.limit
 
-        if host.clock.virtual.isPaused, hasTimeLeft || wait.cause != .clients && !wait.areClientsIdle {
+        if host.clock.virtual.isPaused, hasTimeLeft || !wait.areClientsIdle {
             let mayContinueSoon =
                 wait.cause == .either && clients.mayUseRealTimers && clients.journal.exposure.total.requests > 0
                 && waited < Self.maxReactionTime
@@ -228,11 +235,11 @@ extension FakeConsul {
     private func hasRealTimeLeft(_ wait: inout Wait) -> Bool {
         let realNow = loop.clock.now
         guard wait.cause != .time else { return false }
-        guard wait.cause == .either, host.clock.virtual.isPaused else { return realNow < wait.realStart + wait.limit }
+        guard host.clock.virtual.isPaused else { return realNow < wait.realStart + wait.limit }
 
         let limitReachedAt = wait.limitReachedAt ?? realNow
         wait.limitReachedAt = limitReachedAt
-        guard host.clock.clients.mayUseRealTimers else {
+        guard host.clock.clients.mayUseRealTimers || lateSleepGap(since: wait.start) != nil else {
             return realNow < limitReachedAt + min(wait.limit, loop.timeouts.waitAfterLimit)
         }
 
@@ -249,15 +256,16 @@ extension FakeConsul {
 
     /// A condition that a test can wait for: see `wait(for:within:)`.
     public struct Condition: Sendable {
-        /// The kind of progress that can meet a condition. It determines whether a wait advances a manual clock.
+        /// The kind of progress that can meet a condition. It determines whether a wait needs real time too.
         enum Cause {
-            case time, clients, either
+            case time, either
         }
 
         let cause: Cause
         /// The number of instances or clients to wait for.
         var minimum = 1
         var awaitsRequest = false
+        var expectsClient = false
         /// Returns nil once the condition is met.
         let unmet: @Sendable (isolated FakeConsul) -> UnmetCondition?
 
@@ -300,14 +308,14 @@ extension FakeConsul {
 
         /// At least `count` clients are waiting in blocking queries.
         public static func blockedQueries(_ count: Int) -> Condition {
-            Condition(cause: .clients, minimum: count) { consul in
+            Condition(cause: .either, minimum: count, expectsClient: true) { consul in
                 UnmetCondition(of: "blocked query", "blocked queries", count, found: consul.blockedQueries)
             }
         }
 
         /// At least `count` clients are sleeping on the simulation's `clock`. The tasks of `simulate` don't count.
         public static func sleepers(_ count: Int) -> Condition {
-            Condition(cause: .clients, minimum: count) { consul in
+            Condition(cause: .either, minimum: count, expectsClient: true) { consul in
                 UnmetCondition(
                     of: "sleeping client",
                     "sleeping clients",

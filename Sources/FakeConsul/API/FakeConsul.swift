@@ -42,6 +42,7 @@ public actor FakeConsul {
 
     /// The virtual clock, for other threads.
     let time: Locked<VirtualClock>
+    nonisolated let testClock: TestClock
 
     /// The port of ``address``.
     public nonisolated var port: Int { Self.port(of: address) }
@@ -111,6 +112,8 @@ public actor FakeConsul {
         let agents: [AgentInfo]
         let controlAddress: String
         time = host.clock.shared
+        testClock = TestClock(isVirtual: options.clock == .virtual, on: loop, time: time, presence: presence)
+        host.clock.onShutDown = testClock.stop
 
         do throws(IOError) {
             if let error = host.world.startError {
@@ -167,7 +170,8 @@ public actor FakeConsul {
     ///
     /// - Throws: ``FakeConsulError`` if the options are invalid, or if a port or another resource is unavailable.
     public static func start(_ options: Options = Options()) async throws(FakeConsulError) -> FakeConsul {
-        try await start(options, configuration(for: options), TestContext())
+        try options.checkClockNeedsNoScope()
+        return try await start(options, configuration(for: options), TestContext())
     }
 
     /// Starts a simulation whose clients are other processes.
@@ -225,15 +229,20 @@ public actor FakeConsul {
             seed = try SearchVariables.current.get().reproduction()?.seed
         }
 
-        let plan = makePlan(configuration, seed: seed ?? SystemRandomNumberGenerator.seed())
+        let chosenSeed = seed ?? SystemRandomNumberGenerator.seed()
         let consul: FakeConsul
         do throws(IOError) {
-            consul = try FakeConsul(plan, configuration, options, test)
+            // The virtual clock of an enclosing test must not become this simulation's real time.
+            consul = try TestClock.current.withValue(nil) {
+                Result { () throws(IOError) in
+                    try FakeConsul(makePlan(configuration, seed: chosenSeed), configuration, options, test)
+                }
+            }.get()
         } catch {
             throw FakeConsulError(.startFailed, error.message)
         }
 
-        if !test.startsIsolated, options.clock != .manual, options.clock != .running() {
+        if !test.startsIsolated, !options.clock.isPaused, options.clock != .running() {
             try await consul.setClock(options.clock)
         }
         return consul

@@ -43,6 +43,39 @@ struct FakeConsulRealTimerTests {
         }
     }
 
+    @Test(arguments: [FakeConsul.ClockMode.manual, .running()])
+    func always_isInconclusive_ifTheClockHasLeftTheClientBehind(clock: FakeConsul.ClockMode) async throws {
+        try await withFakeConsul(.init(seed: 1, clock: clock)) { consul in
+            try await consul.advance(by: .seconds(3), always: "no client") { true }
+            let poller = try await startRealPoller(of: consul)
+            defer { poller.cancel() }
+
+            let error = await expectError(.inconclusive) {
+                try await consul.advance(by: .seconds(3), always: "no page") { true }
+            }
+            expect(error?.reason ?? "", hasPrefix: #"INCONCLUSIVE: "no page" was always true, but the clock skipped"#)
+            try await consul.advance(by: .seconds(3), always: "no page", allowsSkippedTime: true) { true }
+
+            _ = consul.clock
+            try await consul.advance(by: .seconds(3), always: "no page") { true }
+        }
+    }
+
+    @Test(arguments: [JournalExpectation.atLeast(5), .between(5...15), .exactly(5)])
+    func lowerLimit_isInconclusive_ifTheClientsPortWasClosed(limit: JournalExpectation) async throws {
+        try await withFakeConsul(.init(servers: 1, clients: 1, seed: 1, clock: .manual)) { consul in
+            _ = consul.clock
+            _ = try await TestClient.status(of: Self.poll, at: consul.address)
+            await expectError(.verificationFailed) { try await consul.verify(.all, limit) }
+
+            try await consul.inject(.crash("c1"), allowsInconclusive: true)
+            try await consul.advance(by: .seconds(60))
+            let error = await expectError(.inconclusive) { try await consul.verify(.all, limit) }
+            expect(error?.reason ?? "", contains: "use the failure connection-reset")
+            try await consul.verify(.all, .atLeast(1))
+        }
+    }
+
     @Test func limit_ignoresSkippedTime_outsideItsPeriod() async throws {
         try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
             try await consul.advance(by: .seconds(60))
@@ -146,6 +179,23 @@ struct FakeConsulRealTimerTests {
     }
 
     // MARK: Waits
+
+    @Test(arguments: [true, false])
+    func wait_movesTheClock_forAConditionThatOnlyClientsCanMeet(isQuery: Bool) async throws {
+        try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in
+            let start = consul.now
+            consul.spawn { [clock = consul.clock] in
+                try await clock.sleep(for: .seconds(5))
+                async let query = consul.send("GET", "/v1/kv/a?index=999")
+                async let sleep: Void = clock.sleep(for: .unlimited)
+                try await clock.sleep(for: .unlimited)
+                _ = try await (query, sleep)
+            }
+
+            try await consul.wait(for: isQuery ? .blockedQueries(1) : .sleepers(2))
+            expect(consul.now - start, isIn: Duration.seconds(5)...Duration.seconds(6))
+        }
+    }
 
     @Test func wait_outlastsARealTimer() async throws {
         try await withFakeConsul(.init(seed: 1, clock: .manual)) { consul in

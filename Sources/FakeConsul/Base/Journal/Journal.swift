@@ -30,6 +30,8 @@ final class Journal {
     var skippedTime = SkippedTime()
     /// Returns the advice for a test whose clients have real timers; nil if they are trusted to use the virtual clock.
     var adviceForRealTimers: () -> String? = { nil }
+    /// Returns the real sleeps of a test's tasks that the clock has overtaken, by deadline.
+    var lateSleeps: () -> [LateSleep] = { [] }
     /// False if a scenario's simulated clients only make load, next to the code under test.
     var testsSimulatedClients = true
     /// Nil unless a timeline is being recorded.

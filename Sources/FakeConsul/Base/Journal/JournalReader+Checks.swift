@@ -20,13 +20,18 @@ extension JournalReader {
         let loss = couldChange ? evictionGap(in: check.match) ?? contentsGap(in: check.match) : nil
         var gaps = loss.map { [$0] } ?? []
 
-        if check.expectation.hasUpperLimit {
+        var mayLackAttempts = false
+        if couldChange {
             let (used, unused) = closedPorts(in: check.match)
             let names = abbreviated(used.isEmpty ? unused : used, to: 5, name: name(of:))
-            if !used.isEmpty, !journal.hasAllRefusals {
+            let shortfall = check.expectation.minimum - matching.count
+            mayLackAttempts =
+                !used.isEmpty && (!journal.hasAllRefusals || isTooFew && refusalCount(in: check.match) >= shortfall)
+            if mayLackAttempts {
                 gaps.append(
-                    "can't see refused connections to \(names), whose port was closed: to count those attempts, use "
-                        + "the failure connection-reset instead, or check only the time since the port has reopened"
+                    (isTooFew ? measured + ", but " : "")
+                        + "can't see refused connections to \(names), whose port was closed: to count those attempts, "
+                        + "use the failure connection-reset instead, or check only the time since the port has reopened"
                 )
             } else if !used.isEmpty || !unused.isEmpty {
                 notes += "; can't see refused connections to \(names)"
@@ -45,7 +50,7 @@ extension JournalReader {
             gaps.append("\(measured), but \(skip)")
         }
 
-        let isViolated = !excess.isEmpty || isTooFew && loss == nil && skip == nil
+        let isViolated = !excess.isEmpty || isTooFew && loss == nil && skip == nil && !mayLackAttempts
         let (evidence, absence) = self.evidence(for: check, matching, measured: measured, notes: notes)
         return JournalVerdict(
             verdict: Verdict(
@@ -194,11 +199,27 @@ extension JournalReader {
 
     /// Describes the time that clients with real timers have missed in the filter's period.
     func skippedTimeGap(in match: JournalMatch) -> String? {
+        if let gap = lateSleepGap(since: match.since, until: match.until) {
+            return gap
+        }
+
         guard let advice = journal.adviceForRealTimers(),
             let summary = journal.skippedTime.summary(since: match.since, until: match.until)
         else { return nil }
 
         return "\(summary), and a client with real timers misses such time. \(advice)"
+    }
+
+    /// Describes the first observed sleep that would have ended in the skipped time of a period.
+    func lateSleepGap(since: Instant?, until: Instant? = nil) -> String? {
+        let skipped = journal.skippedTime
+        return journal.lateSleeps().lazy.compactMap { $0.gap(in: skipped, since: since, until: until) }.first
+    }
+
+    /// Returns the number of known refused connections that could have been matching requests.
+    private func refusalCount(in match: JournalMatch) -> Int {
+        let attempts = JournalMatch(RequestMatch(agent: match.request.agent), since: match.since, until: match.until)
+        return clientRecords(attempts).count { $0.isRefused }
     }
 
     /// Returns the closed ports at which requests may have been missed, by whether a client uses them.

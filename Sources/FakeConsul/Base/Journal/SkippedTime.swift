@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// The virtual time that has passed without as much real time, since a client's first request.
+/// The virtual time that has passed without as much real time.
 ///
 /// A real timer misses that time, so its client sends fewer requests than it would in production.
 struct SkippedTime {
@@ -18,7 +18,7 @@ struct SkippedTime {
     private var speedUps: [Period] = []
 
     /// Completing a few requests moves the clock by less than this.
-    private static let negligible = Duration.milliseconds(100)
+    static let negligible = Duration.milliseconds(100)
     /// Beyond this number, the oldest periods are merged.
     private static let maxPeriods = 1_024
 
@@ -27,7 +27,7 @@ struct SkippedTime {
     }
 
     mutating func recordAdvance(from start: Instant, to end: Instant) {
-        guard firstRequest != nil, start < end else { return }
+        guard start < end else { return }
 
         if advances.last?.end == start {
             advances[advances.count - 1].end = end
@@ -60,12 +60,14 @@ struct SkippedTime {
         speedUps = speedUps.filter { $0.end == .latest }
     }
 
-    /// Describes the part of it that is within a period, as in `the clock skipped 5m0s`; nil if there is none.
+    /// Describes the part of it that is within a period and after a client's first request, as in `the clock skipped
+    /// 5m0s`; nil if there is none.
     func summary(since: Instant? = nil, until: Instant? = nil) -> String? {
-        guard let firstRequest else { return nil }
+        firstRequest.flatMap { summary(from: max($0, since ?? $0), to: until ?? .latest) }
+    }
 
-        let start = max(firstRequest, since ?? firstRequest)
-        let end = until ?? .latest
+    /// Describes the part of it that is within a period, also if no client had sent a request by then.
+    func summary(from start: Instant, to end: Instant) -> String? {
         let overlap = { (period: Period) in max(.zero, min(period.end, end) - max(period.start, start)) }
 
         let skipped = advances.map(overlap).reduce(.zero, +)

@@ -5,6 +5,7 @@
 /// May be used from any thread.
 package final class ClientPresence: Sendable {
     private let state = Locked((hasClient: false, isClockTaken: false, blocked: QuiescenceDetector.Executors()))
+    let realSleeps = RealSleeps()
 
     /// True if the test has asked for an address or for the clock, or a client has sent a request or slept.
     var mayHaveClients: Bool { state { $0.hasClient || $0.isClockTaken } }

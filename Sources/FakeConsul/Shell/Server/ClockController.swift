@@ -23,6 +23,7 @@ package final class ClockController {
 
     enum Goal: Equatable {
         case by(Duration)
+        case until(Instant)
         /// To the next event, but no further than the limit.
         case nextEvent(limit: Instant)
         /// Only waits until this process is idle, even if the test has had no client so far.
@@ -53,6 +54,7 @@ package final class ClockController {
     package private(set) var virtual: VirtualClock {
         didSet {
             shared { $0 = virtual }
+            clients.presence?.realSleeps.clockDidMove(to: now)
             if virtual.rate != oldValue.rate {
                 clients.journal.skippedTime.recordRate(virtual.rate, at: now)
             }
@@ -71,6 +73,12 @@ package final class ClockController {
     private var sleepNumbers: [EventID: Int] = [:]
     private var sleepIDs: [Int: EventID] = [:]
     private var lastSleepNumber = 0
+    /// The sleeps whose tasks don't report a cancellation, by number.
+    private var polledSleeps: [Int: (isCancelled: () -> Bool, wake: Wake)] = [:]
+    /// True once a client has slept on the clock.
+    var hasHadSleeper: Bool { lastSleepNumber > 0 }
+    /// Called when the simulation stops, before the sleeps end.
+    var onShutDown: () -> Void = {}
     /// The pending advances. They run one after another.
     private var advances: [Advance] = [] { didSet { clients.isAdvancing = !advances.isEmpty } }
     private var lastAdvanceID = 0
@@ -100,7 +108,11 @@ package final class ClockController {
     func attach(to journal: Journal) {
         clients.attach(to: journal)
         journal.skippedTime.recordRate(virtual.rate, at: now)
+        journal.lateSleeps = { [weak self] in self?.lateSleeps ?? [] }
     }
+
+    /// The real sleeps of the test's tasks that the clock has overtaken.
+    var lateSleeps: [LateSleep] { clients.presence?.realSleeps.lateSleeps(at: now) ?? [] }
 
     // MARK: Reading and setting the time
 
@@ -151,16 +163,23 @@ package final class ClockController {
 
     /// The number of sleeping clients and timers.
     var sleeperCount: Int { timers.count }
-    var sleepingClientCount: Int { sleepIDs.count }
+    var sleepingClientCount: Int { sleepIDs.count - polledSleeps.values.count { $0.isCancelled() } }
 
     /// True while an advance lets a woken client finish before it wakes the next one, so that their order is fixed.
     var holdsBackSleepers: Bool { isAdvancing && virtual.isPaused && clients.mayBeRunning }
 
     /// Calls `wake` when the virtual time reaches the deadline.
     ///
-    /// - Parameter isRemote: true if the client uses the control API, and so may be in another process.
+    /// - Parameters:
+    ///   - isRemote: true if the client uses the control API, and so may be in another process.
+    ///   - isCancelled: for a caller that can't call `cancel`. Once it returns true, `wake` is called with false.
     /// - Returns: nil if the deadline has already passed. In that case, `wake` is called immediately.
-    func sleep(until deadline: Instant, isRemote: Bool = false, wake: @escaping Wake) -> EventID? {
+    func sleep(
+        until deadline: Instant,
+        isRemote: Bool = false,
+        isCancelled: (() -> Bool)? = nil,
+        wake: @escaping Wake
+    ) -> EventID? {
         guard deadline > now else {
             wake(true)
             return nil
@@ -170,6 +189,7 @@ package final class ClockController {
         let id = timers.schedule(at: deadline, Timer(wake: wake, sleep: (lastSleepNumber, isRemote)))
         sleepNumbers[id] = lastSleepNumber
         sleepIDs[lastSleepNumber] = id
+        polledSleeps[lastSleepNumber] = isCancelled.map { ($0, wake) }
         clients.sleepDidBegin(isRemote: isRemote)
         continueLater()
         return id
@@ -193,6 +213,18 @@ package final class ClockController {
         }
     }
 
+    /// Removes the polled sleeps that were cancelled, such as timeouts, so that the clock doesn't stop for them.
+    private func removeCancelledSleeps() {
+        for (number, sleep) in polledSleeps where sleep.isCancelled() {
+            polledSleeps[number] = nil
+            if let id = sleepIDs.removeValue(forKey: number) {
+                sleepNumbers[id] = nil
+                timers.cancel(id)
+            }
+            sleep.wake(false)
+        }
+    }
+
     /// Wakes the client with the earliest deadline. Returns false if no client is due at this time.
     func wakeNext(upTo time: Instant) -> Bool {
         guard let nextWakeUp, nextWakeUp <= time, !holdsBackSleepers, let (_, timer) = timers.popNext(upTo: time) else {
@@ -201,6 +233,7 @@ package final class ClockController {
 
         if let sleep = timer.sleep, let id = sleepIDs.removeValue(forKey: sleep.number) {
             sleepNumbers[id] = nil
+            polledSleeps[sleep.number] = nil
             clients.sleepDidEnd(isRemote: sleep.isRemote)
         }
         timer.wake(true)
@@ -210,7 +243,9 @@ package final class ClockController {
     /// Stops the clock and ends all sleeps and advances, because the simulation is stopping.
     func shutDown() {
         pause()
+        onShutDown()
         clients.stopWaiting()
+        polledSleeps = [:]
         sleepNumbers = [:]
         sleepIDs = [:]
         while let (_, timer) = timers.popNext(upTo: Instant(nanoseconds: .max)) {
@@ -229,7 +264,7 @@ package final class ClockController {
 
     /// Returns true if a sleep or a request that began after a position waits for virtual time. Watches don't count.
     func hasWait(after position: OutgoingCalls.Position) -> Bool {
-        sleepIDs.keys.contains { $0 > position.sleep }
+        sleepIDs.keys.contains { $0 > position.sleep && polledSleeps[$0]?.isCancelled() != true }
             || clients.openRequests.contains { $0.record.number > position.request && !$0.isWatch }
     }
 
@@ -307,6 +342,19 @@ package final class ClockController {
         return id
     }
 
+    /// Advances the clock for a sleep of the test's own task, which no other code would end. A sleep can't throw the
+    /// error of an advance, so the clock then skips the rest.
+    func advanceForTest(to deadline: Instant, then wake: @escaping () -> Void) {
+        clients.recordActivity()
+        advance(.until(deadline), limit: nil) { [weak self] outcome in
+            if let self, case .failure(let error) = outcome, error.code != .stopped {
+                clients.printNote(error.reason)
+                jump(by: deadline - now)
+            }
+            wake()
+        }
+    }
+
     /// Ends an advance where it is, without calling its completion.
     func cancelAdvance(_ id: Int) {
         guard let index = advances.firstIndex(where: { $0.id == id }) else { return }
@@ -336,6 +384,7 @@ package final class ClockController {
         while let simulation = delegate, let advance = advances.first {
             guard clients.checkIdle(expectsNewClient: advance.goal == .idle) else { return }
             guard budget > 0 else { return continueLater() }
+            removeCancelledSleeps()
 
             // A stop counts too, because timers alone can keep an advance busy.
             budget -= 1
@@ -370,6 +419,8 @@ package final class ClockController {
         case .by(let duration):
             // Consecutive advances add up exactly, although a request may have moved the clock a little further.
             advances[0].target = max(lastTarget ?? now, now - Self.maxOvershoot) + duration
+        case .until(let deadline):
+            advances[0].target = max(now, deadline)
         case .nextEvent(let limit):
             advances[0].target = min(limit, max(now, simulation.nextEvent ?? limit))
         case .responses:
@@ -456,7 +507,7 @@ package final class ClockController {
         lastInput = now
 
         switch advance.goal {
-        case .by where virtual.isPaused:
+        case .by where virtual.isPaused, .until where virtual.isPaused:
             lastTarget = min(now, target)
         case .responses where simulation.nextEvent.map({ $0 > target }) ?? true:
             lastInput = nil

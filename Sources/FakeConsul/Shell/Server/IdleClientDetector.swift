@@ -62,7 +62,8 @@ final class IdleClientDetector {
         self.journal = journal
         journal.adviceForRealTimers = { [presence] in
             guard let presence else { return "Count its requests while the clock follows real time" }
-            return presence.isClockTaken ? nil : "No code has taken consul.clock, so pass that clock to your client"
+            return presence.isClockTaken
+                ? nil : "No code has taken consul.clock, so pass that clock to your client, or use clock: .virtual"
         }
         journal.onOpen = { [weak self] in self?.requestDidBegin($0, $1) }
     }

@@ -66,7 +66,7 @@ final class StalledRequests {
             !exchange(&hasReportedClients, with: true)
         else { return }
 
-        let cause = hasNewFailures ? "keeps getting errors" : "sleeps on consul.clock"
+        let cause = hasNewFailures ? "keeps getting errors" : "sleeps on the simulation's clock"
         clock.clients.printNote(
             "a client \(cause), and the test doesn't advance its manual clock. Run the client in a task, and call "
                 + "advance(by:) or wait(until:)"

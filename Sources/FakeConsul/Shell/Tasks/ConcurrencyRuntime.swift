@@ -3,8 +3,8 @@
 import FakeConsulLibC
 import Synchronization
 
-/// The only code that relies on unsupported parts of Swift's runtime: the hook of the global executor, some fields of
-/// the jobs that it receives, and the queue of a default actor.
+/// Apart from `SleepRuntime`, the only code that relies on unsupported parts of Swift's runtime: the hook of the global
+/// executor, some fields of the jobs that it receives, and the queue of a default actor.
 ///
 /// An instance exists only if a self-test has confirmed all of them.
 struct ConcurrencyRuntime: Sendable {
@@ -94,6 +94,19 @@ struct ConcurrencyRuntime: Sendable {
         Hook.receiver.value = receiver
     }
 
+    /// Calls `observer` with the ID of each task that starts on the global executor, on the thread that has created it.
+    func observeNewTasks(_ observer: @escaping @Sendable (UInt32) -> Void) {
+        Hook.observer { [startAddresses] in
+            $0 = { job in
+                if job.isTask, startAddresses.contains(job.resumeAddress) {
+                    observer(job.id)
+                }
+            }
+        }
+    }
+
+    var currentTaskID: UInt32? { withUnsafeCurrentTask { $0.map { JobHeader($0).id } } }
+
     /// Returns nil unless the job is a task. Other jobs run the queue of an actor, or end a `Task.yield()`.
     func task(of job: UnownedJob) -> TaskState? {
         let header = JobHeader(job)
@@ -166,7 +179,7 @@ struct ConcurrencyRuntime: Sendable {
 private final class TaskObject {}
 
 /// The start of the runtime's `Job` on 64-bit platforms (`swift/ABI/Task.h`). A task is its own job.
-private struct JobHeader {
+struct JobHeader {
     let pointer: UnsafeRawPointer
 
     init<Reference>(_ reference: Reference) {
@@ -191,6 +204,7 @@ private enum Hook {
     typealias Function = @convention(c) (UnsafeRawPointer, Enqueue) -> Void
 
     static let receiver = ThreadLocal<ConcurrencyRuntime.Receiver>()
+    static let observer = Locked<(@Sendable (JobHeader) -> Void)?>(nil)
     private static let wasInstalled = Locked(false)
     /// Only written while our hook is not installed.
     private nonisolated(unsafe) static var previous: Function?
@@ -202,6 +216,8 @@ private enum Hook {
 
     private static let function: Function = { job, enqueue in
         guard Hook.receiver.value?.take(unsafeBitCast(job, to: UnownedJob.self)) != true else { return }
+
+        Hook.observer { $0 }?(JobHeader(job))
         guard let previous = Hook.previous else { return enqueue(job) }
         previous(job, enqueue)
     }
@@ -221,8 +237,8 @@ private enum Hook {
     }
 }
 
-/// Runs the tasks of the self-test.
-private final class ProbeExecutor: TaskExecutor {
+/// Runs the tasks of a self-test.
+final class ProbeExecutor: TaskExecutor {
     private let jobs = Locked<[UnownedJob]>([])
 
     func enqueue(_ job: consuming ExecutorJob) {
@@ -296,7 +312,8 @@ private final class ProbeExecutor: TaskExecutor {
         return actor.entries { $0 } == tasks.count ? offset : nil
     }
 
-    private func runJobs() -> [(id: UInt32, isChild: Bool, address: UInt)] {
+    @discardableResult
+    func runJobs() -> [(id: UInt32, isChild: Bool, address: UInt)] {
         var tasks: [(id: UInt32, isChild: Bool, address: UInt)] = []
         while let job = jobs({ $0.popLast() }) {
             let header = JobHeader(job)
