@@ -24,24 +24,24 @@ struct VirtualClockTraitTests {
     }
 
     /// The time limit is a sleep too. It would end the test if it followed the clock.
-    @Test(.fakeConsul(clock: .virtual), .timeLimit(.minutes(600)), arguments: [1, 2, 3, 4])
-    func eachCase_hasItsOwnTime(days: Int) async throws {
+    @Test(.fakeConsul(clock: .virtual), .timeLimit(.minutes(120)), arguments: [3, 4, 5])
+    func eachCase_hasItsOwnTime(hours: Int) async throws {
         let consul = try FakeConsul.current
         let start = Date()
-        try await Task.sleep(for: .seconds(86_400 * days))
+        try await Task.sleep(for: .seconds(3_600 * hours))
 
-        expectEqual(Int(Date().timeIntervalSince(start).rounded()), 86_400 * days)
+        expectEqual(Int(Date().timeIntervalSince(start).rounded()), 3_600 * hours)
         expectEqual(Int64(time(nil)), consul.now.seconds)
         expect(!Task.isCancelled)
 
         let realDate = await Task.detached { Date() }.value
-        expectLessThan(realDate, start + 80_000)
+        expectLessThan(realDate, start + 7_200)
     }
 
-    /// With the virtual date as their deadline, these calls would block for a year.
+    /// With the virtual date as their deadline, these calls would block for two hours.
     @Test(.fakeConsul(clock: .virtual))
     func blockingCalls_timeOutInRealTime() async throws {
-        try await FakeConsul.current.advance(by: .seconds(365 * 86_400))
+        try await FakeConsul.current.advance(by: .seconds(7_200))
 
         let timeOut = { () -> (DispatchTimeoutResult, Bool) in
             let condition = NSCondition()

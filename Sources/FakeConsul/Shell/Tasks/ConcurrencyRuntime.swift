@@ -96,13 +96,12 @@ struct ConcurrencyRuntime: Sendable {
 
     /// Calls `observer` with the ID of each task that starts on the global executor, on the thread that has created it.
     func observeNewTasks(_ observer: @escaping @Sendable (UInt32) -> Void) {
-        Hook.observer { [startAddresses] in
-            $0 = { job in
-                if job.isTask, startAddresses.contains(job.resumeAddress) {
-                    observer(job.id)
-                }
+        let jobObserver = Hook.Observer { [startAddresses] job in
+            if job.isTask, startAddresses.contains(job.resumeAddress) {
+                observer(job.id)
             }
         }
+        Hook.observer { $0 = jobObserver }
     }
 
     var currentTaskID: UInt32? { withUnsafeCurrentTask { $0.map { JobHeader($0).id } } }
@@ -203,8 +202,13 @@ private enum Hook {
     typealias Enqueue = @convention(c) (UnsafeRawPointer) -> Void
     typealias Function = @convention(c) (UnsafeRawPointer, Enqueue) -> Void
 
+    /// As the value of a `Locked`, a bare closure would be wrapped in two more thunks at each access.
+    struct Observer {
+        let call: @Sendable (JobHeader) -> Void
+    }
+
     static let receiver = ThreadLocal<ConcurrencyRuntime.Receiver>()
-    static let observer = Locked<(@Sendable (JobHeader) -> Void)?>(nil)
+    static let observer = Locked<Observer?>(nil)
     private static let wasInstalled = Locked(false)
     /// Only written while our hook is not installed.
     private nonisolated(unsafe) static var previous: Function?
@@ -217,7 +221,7 @@ private enum Hook {
     private static let function: Function = { job, enqueue in
         guard Hook.receiver.value?.take(unsafeBitCast(job, to: UnownedJob.self)) != true else { return }
 
-        Hook.observer { $0 }?(JobHeader(job))
+        Hook.observer { $0 }?.call(JobHeader(job))
         guard let previous = Hook.previous else { return enqueue(job) }
         previous(job, enqueue)
     }
