@@ -50,59 +50,6 @@ extension Trait where Self == FakeConsulTrait {
             sharing: shared ? Sharing() : nil
         )
     }
-
-    /// Starts a simulated Consul for each test. The default is a single agent.
-    ///
-    /// ```swift
-    /// @Test(.fakeConsul(servers: 3, clients: 1, clock: .manual))
-    /// ```
-    ///
-    /// The parameters are those of `FakeConsul.Options`, followed by those of
-    /// ``fakeConsul(_:seeds:regressions:parallel:shared:)``, which describes the trait.
-    public static func fakeConsul(
-        servers: Int? = nil,
-        clients: Int? = nil,
-        datacenters: KeyValuePairs<String, FakeConsul.Datacenter> = [:],
-        copyOf: String? = nil,
-        instances: KeyValuePairs<String, Int> = [:],
-        acl: FakeConsul.ACLMode = .disabled,
-        https: Bool = false,
-        configuration: String = "",
-        seedData: String? = nil,
-        port: Int = 0,
-        seed: UInt64? = nil,
-        consulVersion: ConsulRelease? = nil,
-        startsCold: Bool = false,
-        clock: FakeConsul.ClockMode = .running(),
-        recordingFile: String? = nil,
-        recordingDirectory: String? = nil,
-        simulatesTelemetry: Bool = false,
-        seeds: ClosedRange<Int>? = nil,
-        regressions: [String] = [],
-        parallel: Bool = true,
-        shared: Bool = false
-    ) -> Self {
-        let options = FakeConsul.Options(
-            servers: servers,
-            clients: clients,
-            datacenters: datacenters,
-            copyOf: copyOf,
-            instances: instances,
-            acl: acl,
-            https: https,
-            configuration: configuration,
-            seedData: seedData,
-            port: port,
-            seed: seed,
-            consulVersion: consulVersion,
-            startsCold: startsCold,
-            clock: clock,
-            recordingFile: recordingFile,
-            recordingDirectory: recordingDirectory,
-            simulatesTelemetry: simulatesTelemetry
-        )
-        return fakeConsul(options, seeds: seeds, regressions: regressions, parallel: parallel, shared: shared)
-    }
 }
 
 /// The simulation that the tests of one suite share, while that suite runs.
@@ -215,27 +162,11 @@ public struct FakeConsulTrait: TestTrait, SuiteTrait, TestScoping {
             }
         }
 
-        try await FakeConsul.running.withValue(consul) {
+        try await consul.withTestScope {
             try await FailureReporter(consul: consul, test: test, testCase: testCase).run {
                 try await function()
-                try await consul.checkFaultsHadEffect()
+                try await consul.finishTest()
             }
-        }
-    }
-}
-
-extension FakeConsul {
-    fileprivate static let running = TaskLocal<FakeConsul?>(wrappedValue: nil)
-
-    /// The current test's simulation.
-    ///
-    /// - Throws: `FakeConsulError` if the test does not have the `.fakeConsul()` trait.
-    public static var current: FakeConsul {
-        get throws(FakeConsulError) {
-            guard let consul = running.get() else {
-                throw FakeConsulError("this test has no simulation; add the trait .fakeConsul() to it")
-            }
-            return consul
         }
     }
 }

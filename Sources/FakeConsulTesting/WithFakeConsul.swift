@@ -28,8 +28,8 @@ import Testing
 ///   - isolation: the actor that `body` runs on.
 ///   - body: the test.
 /// - Returns: the result of `body`.
-/// - Throws: `FakeConsulError` if the simulation cannot start, or with the code `inconclusive` if a fault is known to
-///   have affected no client; or any error that `body` throws.
+/// - Throws: `FakeConsulError` if the simulation cannot start, if a spawned task fails, or with the code
+///   `inconclusive` if a fault is known to have affected no client; or any error that `body` throws.
 public func withFakeConsul<Result>(
     _ options: FakeConsul.Options,
     function: String = #function,
@@ -50,53 +50,6 @@ public func withFakeConsul<Result>(
         }
         return try result.get()
     }
-}
-
-/// Starts a simulated Consul for `body`. The default is a single agent.
-///
-/// The parameters are those of `FakeConsul.Options`, followed by those of ``withFakeConsul(_:function:isolation:_:)``.
-public func withFakeConsul<Result>(
-    servers: Int? = nil,
-    clients: Int? = nil,
-    datacenters: KeyValuePairs<String, FakeConsul.Datacenter> = [:],
-    copyOf: String? = nil,
-    instances: KeyValuePairs<String, Int> = [:],
-    acl: FakeConsul.ACLMode = .disabled,
-    https: Bool = false,
-    configuration: String = "",
-    seedData: String? = nil,
-    port: Int = 0,
-    seed: UInt64? = nil,
-    consulVersion: ConsulRelease? = nil,
-    startsCold: Bool = false,
-    clock: FakeConsul.ClockMode = .running(),
-    recordingFile: String? = nil,
-    recordingDirectory: String? = nil,
-    simulatesTelemetry: Bool = false,
-    function: String = #function,
-    isolation: isolated (any Actor)? = #isolation,
-    _ body: (FakeConsul) async throws -> Result
-) async throws -> Result {
-    let options = FakeConsul.Options(
-        servers: servers,
-        clients: clients,
-        datacenters: datacenters,
-        copyOf: copyOf,
-        instances: instances,
-        acl: acl,
-        https: https,
-        configuration: configuration,
-        seedData: seedData,
-        port: port,
-        seed: seed,
-        consulVersion: consulVersion,
-        startsCold: startsCold,
-        clock: clock,
-        recordingFile: recordingFile,
-        recordingDirectory: recordingDirectory,
-        simulatesTelemetry: simulatesTelemetry
-    )
-    return try await withFakeConsul(options, function: function, body)
 }
 
 /// Marks the simulation's test as failed if the test framework records a failure while `body` runs.

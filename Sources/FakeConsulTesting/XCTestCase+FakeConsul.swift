@@ -5,7 +5,7 @@ import FakeConsul
 import XCTest
 
 extension XCTestCase {
-    /// Starts a simulated Consul for the current test, and stops it at teardown.
+    /// Starts a simulated Consul for the current test, as `FakeConsul.current`, and stops it at teardown.
     ///
     /// ```swift
     /// func testClientSurvivesLeaderLoss() async throws {
@@ -29,6 +29,7 @@ extension XCTestCase {
         isolation: isolated (any Actor)? = #isolation
     ) async throws -> FakeConsul {
         try FakeConsul.checkIsNotEnclosed()
+        try options.checkClockNeedsNoScope()
         let observer = await MainActor.run { FailureObserver.shared }
         return adopt(try await FakeConsul.start(options, for: testName), observer)
     }
@@ -55,97 +56,10 @@ extension XCTestCase {
         }
 
         try FakeConsul.checkIsNotEnclosed()
+        try options.checkClockNeedsNoScope()
         let observer = MainActor.assumeIsolated { FailureObserver.shared }
         let name = testName
         return adopt(try runBlocking { try await FakeConsul.start(options, for: name) }, observer)
-    }
-
-    /// Starts a simulated Consul for the current test, with the parameters of `FakeConsul.Options`. The default is a
-    /// single agent.
-    public func startFakeConsul(
-        servers: Int? = nil,
-        clients: Int? = nil,
-        datacenters: KeyValuePairs<String, FakeConsul.Datacenter> = [:],
-        copyOf: String? = nil,
-        instances: KeyValuePairs<String, Int> = [:],
-        acl: FakeConsul.ACLMode = .disabled,
-        https: Bool = false,
-        configuration: String = "",
-        seedData: String? = nil,
-        port: Int = 0,
-        seed: UInt64? = nil,
-        consulVersion: ConsulRelease? = nil,
-        startsCold: Bool = false,
-        clock: FakeConsul.ClockMode = .running(),
-        recordingFile: String? = nil,
-        recordingDirectory: String? = nil,
-        simulatesTelemetry: Bool = false,
-        isolation: isolated (any Actor)? = #isolation
-    ) async throws -> FakeConsul {
-        let options = FakeConsul.Options(
-            servers: servers,
-            clients: clients,
-            datacenters: datacenters,
-            copyOf: copyOf,
-            instances: instances,
-            acl: acl,
-            https: https,
-            configuration: configuration,
-            seedData: seedData,
-            port: port,
-            seed: seed,
-            consulVersion: consulVersion,
-            startsCold: startsCold,
-            clock: clock,
-            recordingFile: recordingFile,
-            recordingDirectory: recordingDirectory,
-            simulatesTelemetry: simulatesTelemetry
-        )
-        return try await startFakeConsul(options)
-    }
-
-    /// Starts a simulated Consul for the current synchronous test, with the parameters of `FakeConsul.Options`. The
-    /// default is a single agent.
-    @available(*, noasync, message: "await the call instead")
-    public func startFakeConsul(
-        servers: Int? = nil,
-        clients: Int? = nil,
-        datacenters: KeyValuePairs<String, FakeConsul.Datacenter> = [:],
-        copyOf: String? = nil,
-        instances: KeyValuePairs<String, Int> = [:],
-        acl: FakeConsul.ACLMode = .disabled,
-        https: Bool = false,
-        configuration: String = "",
-        seedData: String? = nil,
-        port: Int = 0,
-        seed: UInt64? = nil,
-        consulVersion: ConsulRelease? = nil,
-        startsCold: Bool = false,
-        clock: FakeConsul.ClockMode = .running(),
-        recordingFile: String? = nil,
-        recordingDirectory: String? = nil,
-        simulatesTelemetry: Bool = false
-    ) throws -> FakeConsul {
-        let options = FakeConsul.Options(
-            servers: servers,
-            clients: clients,
-            datacenters: datacenters,
-            copyOf: copyOf,
-            instances: instances,
-            acl: acl,
-            https: https,
-            configuration: configuration,
-            seedData: seedData,
-            port: port,
-            seed: seed,
-            consulVersion: consulVersion,
-            startsCold: startsCold,
-            clock: clock,
-            recordingFile: recordingFile,
-            recordingDirectory: recordingDirectory,
-            simulatesTelemetry: simulatesTelemetry
-        )
-        return try startFakeConsul(options)
     }
 
     /// Runs `body` once for each seed, each time with a new simulated Consul, until the test fails.
@@ -194,8 +108,10 @@ extension XCTestCase {
             let body = SharedBody(run: body)
             return try await runner.run { consul in
                 try await observer.observe(seed: consul, of: test) {
-                    try await withTaskExecutorPreference(queue) { try await body.run(consul) }
-                    try await consul.checkFaultsHadEffect()
+                    try await withTaskExecutorPreference(queue) {
+                        try await consul.withTestScope { try await body.run(consul) }
+                    }
+                    try await consul.finishTest()
                 }
             }
         }
@@ -213,9 +129,10 @@ extension XCTestCase {
 
     private func adopt(_ consul: FakeConsul, _ observer: FailureObserver) -> FakeConsul {
         observer.add(consul, to: ObjectIdentifier(self))
+        FakeConsul.ofTestCase { $0.append(consul) }
         // Teardown blocks run in reverse order.
         addTeardownBlock { await consul.stop() }
-        addTeardownBlock { try await consul.checkFaultsHadEffect() }
+        addTeardownBlock { try await consul.finishTest() }
         return consul
     }
 }
@@ -292,6 +209,7 @@ final class FailureObserver: NSObject, XCTestObservation, @unchecked Sendable {
 
     /// A test can still fail in `tearDown`, after its teardown blocks.
     func testCaseDidFinish(_ testCase: XCTestCase) {
+        FakeConsul.ofTestCase { $0 = [] }
         for consul in simulations(of: testCase) {
             remove(consul)
             if let summary = consul.summaryIfPassed {

@@ -94,6 +94,13 @@ struct FakeConsulTraitTests {
         expect(error?.reason ?? "", hasPrefix: "requires .serialized")
     }
 
+    @Test(.fakeConsul())
+    func current_isTheInnermostSimulation() async throws {
+        let outer = try FakeConsul.current
+        try await withFakeConsul { inner in try expect(FakeConsul.current === inner) }
+        try expect(FakeConsul.current === outer)
+    }
+
     @Test func current_throws_withoutTheTrait() {
         #expect(throws: FakeConsulError.self) { try FakeConsul.current }
     }
@@ -334,6 +341,15 @@ struct FakeConsulTraitFailureTests {
 
         expectEqual(result.failures.count, 1)
         expect("\(result.failures)", contains: isInSimulate ? "Run 3 failed" : "FAKE_CONSUL_SEED=3")
+    }
+
+    @Test(.liveOverlapping.last)
+    func errorOfASpawnedTask_failsTheTestOnce_atTheLineOfSpawn() async throws {
+        let line = #line + 1
+        let result = try await run(seeds: 1...2) { await $0.spawn { throw Planted() }.value }
+        expectEqual(result.seeds, [1])
+        expectEqual(result.failures.map { $0.sourceLocation?.line }, [line])
+        expect("\(result.failures)", contains: "the spawned task threw Planted()")
     }
 
     private struct Outcome {

@@ -28,6 +28,28 @@ final class XCTestCaseTests: XCTestCase {
         XCTAssertEqual(try consul.blocking { try await $0.kv.get("color") }?.text, "blue")
     }
 
+    func testCurrent_isTheSimulationOfTheTest() async throws {
+        XCTAssertThrowsError(try FakeConsul.current)
+        let consul = try await startFakeConsul(datacenter: "eu")
+        XCTAssertTrue(try FakeConsul.current === consul)
+
+        try await forEachFakeConsul(seeds: 1...2) { seed in XCTAssertTrue(try FakeConsul.current === seed) }
+        _ = try await startFakeConsul()
+        XCTAssertThrowsError(try FakeConsul.current)
+    }
+
+    func testSpawn_cancelsTheTaskAtTeardown() throws {
+        let isCancelled = Locked(false)
+        addTeardownBlock { XCTAssertTrue(isCancelled { $0 }) }
+
+        let consul = try startFakeConsul()
+        XCTAssertTrue(try FakeConsul.current === consul)
+        consul.spawn {
+            defer { isCancelled { $0 = Task.isCancelled } }
+            try await consul.clock.sleep(for: .seconds(86_400))
+        }
+    }
+
     func testBlocking_letsTheMainActorRun() throws {
         XCTAssertEqual(try startFakeConsul().blocking { _ in await MainActor.run { 7 } }, 7)
     }
@@ -67,7 +89,7 @@ final class XCTestCaseTests: XCTestCase {
 }
 
 extension FakeConsul {
-    fileprivate var isRejectingCalls: Bool { (try? healAll()) == nil }
+    fileprivate var isRejectingCalls: Bool { (try? setClock(.manual)) == nil }
 }
 
 // On Apple's platforms, the tests are a bundle rather than a program that they could run.
@@ -88,6 +110,15 @@ final class XCTestFailureTests: XCTestCase {
             XCTAssertEqual(result.status, 1, name)
             XCTAssertEqual(result.seeds, ["42"], name)
             XCTAssertEqual(result.recordings, 1, name)
+        }
+    }
+
+    func testErrorOfASpawnedTask_failsTheTest() throws {
+        for name in ["testThrowsInATask", "testAssertsAfterItsTaskHasThrown"] {
+            let result = try runPlanted(name)
+            XCTAssertEqual(result.status, 1, name)
+            XCTAssertEqual(result.seeds, ["42"], name)
+            XCTAssertTrue(result.output.contains("the spawned task threw Planted()"), result.output)
         }
     }
 
@@ -218,6 +249,15 @@ final class PlantedFailures: XCTestCase {
     func testThrows() async throws {
         _ = try await startFakeConsul(.init(seed: 42))
         throw Planted()
+    }
+
+    func testThrowsInATask() throws {
+        try startFakeConsul(seed: 42).spawn { throw Planted() }
+    }
+
+    func testAssertsAfterItsTaskHasThrown() async throws {
+        try await startFakeConsul(seed: 42).spawn { throw Planted() }.value
+        XCTFail("the client has done nothing")
     }
 
     func testFailsAfterTheSimulationHasStopped() throws {

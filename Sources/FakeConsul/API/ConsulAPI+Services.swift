@@ -179,12 +179,14 @@ extension ConsulAPI {
 
 extension FakeConsul.Transport {
     /// Consul would silently replace that instance, so the test would have one less than it has registered.
-    fileprivate func checkReplacesNoOtherInstance(_ service: FakeConsul.Service) async throws {
+    func checkReplacesNoOtherInstance(_ service: FakeConsul.Service, in datacenter: String? = nil) async throws {
         // Inside `simulate`, a variation may have changed the address or the port.
         guard service.id == service.name, isUsedByTest, consul.loop.simulation == nil else { return }
 
         let other = await consul.run { [agent] consul in
-            let agents = consul.host.world.cluster.agents.filter { agent == nil || $0.number == agent }
+            let all = consul.host.world.cluster.agents
+            let datacenter = datacenter?.lowercased() ?? all[agent ?? 0].identity.datacenter
+            let agents = all.filter { $0.identity.datacenter == datacenter && (agent == nil || $0.number == agent) }
             let known = agents.compactMap { $0.local.state.service(service.id) }
             return known.first { $0.port != service.port || $0.address != service.address }?.port
         }

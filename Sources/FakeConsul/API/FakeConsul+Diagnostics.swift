@@ -6,10 +6,19 @@ extension FakeConsul {
 
     func printDiagnostics() {
         guard !hasSimulated, hasTurn else { return }
-        guard hasTestFailed else { return warnIfClockIsUnused() }
+
+        let failures = tasks.failures.prefix(Self.maxNotesOfEachKind).map(\.description)
+        guard hasTestFailed else {
+            // Without a test framework, there is nothing that these errors could fail.
+            failures.forEach(warn)
+            return warnIfClockIsUnused()
+        }
 
         let seed = hasShownSeed { $0 } ? "" : ", with " + schedule { $0.assignment }
-        diagnostics.map { print("\(testName) failed\(seed).\n" + $0) }
+        let lines: [String] = (diagnostics.map { [$0] } ?? []) + failures.map { "Note: " + $0 }
+        if !lines.isEmpty {
+            print("\(testName) failed\(seed).\n" + lines.joined(separator: "\n"))
+        }
     }
 
     /// A test that has forgotten to pass on its manual clock can pass, because its client does next to nothing.
@@ -28,7 +37,7 @@ extension FakeConsul {
 
     /// The last requests and the faults, followed by the likely causes of a failure; nil if nothing has happened.
     package var diagnostics: String? {
-        let lines = (world.timeline?.timeline.lines ?? []) + notes.map { "Note: " + $0 }
+        let lines = (world.timeline?.timeline.lines ?? []) + world.checksAndLog + notes.map { "Note: " + $0 }
         return lines.isEmpty ? nil : lines.joined(separator: "\n")
     }
 

@@ -10,6 +10,9 @@ extension FakeConsul {
     /// try await consul.inject(.wire(.get("/v1/kv/*"), .reset(), probability: 0.1))
     /// ```
     ///
+    /// The call returns when the fault has settled: after `.fail(.startsEmpty)`, for example, there is a leader again.
+    /// A manual clock advances as far as that needs. An outage, such as a crash, has settled as soon as it begins.
+    ///
     /// - Parameters:
     ///   - fault: the fault.
     ///   - lifetime: the virtual time after which the fault ends. If nil, it lasts until you undo it.
@@ -26,24 +29,37 @@ extension FakeConsul {
         allowsInconclusive: Bool = false,
         filePath: String = #filePath,
         line: Int = #line
-    ) throws(FakeConsulError) -> FaultHandle {
-        let state: FaultState
+    ) async throws(FakeConsulError) -> FaultHandle {
         do throws(FakeConsulError) {
-            state = try start(Injection(fault, lifetime: lifetime))
+            let injection = Injection(fault, lifetime: lifetime)
+            let state = try start(injection)
+            if !allowsInconclusive {
+                world.requiredFaults.insert(state.id)
+            }
+
+            let handle = FaultHandle(
+                id: state.id,
+                agents: state.agents,
+                needsEvidence: state.needsEvidence,
+                consul: self,
+                resetCount: host.resetCount
+            )
+            try await settleUnlessCancelled(after: .inject(injection))
+            return handle
         } catch {
             throw error.called(at: filePath, line)
         }
+    }
 
-        if !allowsInconclusive {
-            world.requiredFaults.insert(state.id)
+    /// The operation has been performed, so a cancelled caller still needs its result.
+    private func settleUnlessCancelled(after operation: ControlOperation) async throws(FakeConsulError) {
+        do {
+            try await settle(after: operation)
+        } catch {
+            if let error = error as? FakeConsulError {
+                throw error
+            }
         }
-        return FaultHandle(
-            id: state.id,
-            agents: state.agents,
-            needsEvidence: state.needsEvidence,
-            consul: self,
-            resetCount: host.resetCount
-        )
     }
 
     private func start(_ injection: Injection) throws(FakeConsulError) -> FaultState {
@@ -91,9 +107,18 @@ extension FakeConsul {
         return result
     }
 
+    fileprivate func undo(_ fault: FaultHandle) async {
+        guard !isStopped, host.resetCount == fault.resetCount else { return }
+
+        if (try? host.perform(.undo(fault.id)))?.faults.isEmpty == false {
+            try? await settle(after: .undo(fault.id))
+        }
+    }
+
     /// Undoes all faults, failure modes and wire rules.
-    public func healAll() throws(FakeConsulError) {
+    public func healAll() async throws(FakeConsulError) {
         try runningHost().perform(.heal)
+        try await settleUnlessCancelled(after: .heal)
     }
 
     /// The active faults, including failure modes and wire rules, in the order of injection.
@@ -105,14 +130,15 @@ extension FakeConsul {
     /// The trace of the run, with its hash and its most recent events.
     package var trace: TraceState { TraceState(host.world.cluster.trace, last: 10_000) }
 
-    /// Makes a server start an election immediately. The default is a random follower.
+    /// Makes a server start an election, and returns when that has settled. The default is a random follower.
     ///
     /// - Returns: the candidates.
     /// - Throws: ``FakeConsulError`` if the selector names no running server.
     @discardableResult
-    public func forceElection(of candidate: AgentSelector = .follower) throws(FakeConsulError) -> [Agent] {
+    public func forceElection(of candidate: AgentSelector = .follower) async throws(FakeConsulError) -> [Agent] {
         termBeforeFault = leaderTerm ?? termBeforeFault
         let names = try runningHost().perform(.elect(candidate)).candidates
+        try await settleUnlessCancelled(after: .elect(candidate))
         return servers.filter { names.contains($0.name) }
     }
 }
@@ -138,10 +164,30 @@ public struct FaultHandle: Sendable {
 
     /// Undoes the fault. Does nothing if it has already ended.
     public func undo() async {
-        await consul.run { consul in
-            if !consul.isStopped, consul.host.resetCount == resetCount {
-                _ = try? consul.host.perform(.undo(id))
-            }
+        await consul.undo(self)
+    }
+}
+
+extension FakeConsul.Condition {
+    /// A wire rule with the action `hold` is holding at least `count` requests. Undo the rule to release them.
+    ///
+    /// ```swift
+    /// let hold = try await consul.inject(.wire(.put("/v1/kv/counter"), .hold(), count: 1))
+    /// async let increment = counter.increment()
+    /// try await consul.wait(for: .held(by: hold))
+    /// try await consul.kv.put("counter", "7")
+    /// await hold.undo()
+    /// ```
+    public static func held(by rule: FaultHandle, count: Int = 1) -> Self {
+        Self(cause: .either, minimum: count, expectsClient: true) { consul in
+            let isCurrent = rule.consul === consul && rule.resetCount == consul.host.resetCount
+            let held: Int? = isCurrent ? consul.world.faultState(rule.id)?.held : nil
+            guard (held ?? 0) < count else { return nil }
+
+            return FakeConsul.UnmetCondition(
+                missing: "\(rule.id) did not hold \(counted(count, "request")) within",
+                actual: held.map { "it holds \($0)" } ?? "it is not an active wire rule with the action hold"
+            )
         }
     }
 }

@@ -14,6 +14,8 @@ extension FakeConsul {
         public var servers: Int?
         /// The number of client agents, all in the first datacenter.
         public var clients: Int?
+        /// The name of the first datacenter. Nil for `dc1`, unless another option names it.
+        public var datacenter: String?
         /// The numbers of servers and client agents in each datacenter, instead of ``servers`` and ``clients``.
         public var datacenters: [(name: String, size: Datacenter)]
         /// The path of a Consul snapshot or a topology file, instead of ``servers`` and ``clients``. The simulation is
@@ -44,8 +46,8 @@ extension FakeConsul {
         /// The path of a folder with service definitions, configuration files and the output of `consul kv export`.
         /// The cluster starts with that data, and ``FakeConsul/reset()`` returns to it.
         public var seedData: String?
-        /// The port of the first agent's HTTP API; 0 for any free port. Each subsequent agent's port is 1,000 higher,
-        /// except that a large cluster continues with 10 above the first port before it reaches 32,768.
+        /// The port of ``FakeConsul/address``, for a client whose port is fixed; 0 for any free port. The other agents
+        /// always get free ports.
         public var port: Int
         /// The random seed. Nil for the environment variable `FAKE_CONSUL_SEED` if it is set, or else a new seed.
         public var seed: UInt64?
@@ -68,10 +70,11 @@ extension FakeConsul {
         public init(
             servers: Int? = nil,
             clients: Int? = nil,
-            datacenters: KeyValuePairs<String, Datacenter> = [:],
+            datacenter: String? = nil,
+            datacenters: KeyValuePairs<String, FakeConsul.Datacenter> = [:],
             copyOf: String? = nil,
             instances: KeyValuePairs<String, Int> = [:],
-            acl: ACLMode = .disabled,
+            acl: FakeConsul.ACLMode = .disabled,
             https: Bool = false,
             configuration: String = "",
             seedData: String? = nil,
@@ -79,13 +82,14 @@ extension FakeConsul {
             seed: UInt64? = nil,
             consulVersion: ConsulRelease? = nil,
             startsCold: Bool = false,
-            clock: ClockMode = .running(),
+            clock: FakeConsul.ClockMode = .running(),
             recordingFile: String? = nil,
             recordingDirectory: String? = nil,
             simulatesTelemetry: Bool = false
         ) {
             self.servers = servers
             self.clients = clients
+            self.datacenter = datacenter
             self.datacenters = datacenters.map { (name: $0.key, size: $0.value) }
             self.copyOf = copyOf
             self.instances = instances
@@ -177,10 +181,11 @@ extension FakeConsul.Options {
         simulation["paused"] = clock.isPaused ? .bool(true) : nil
         simulation["record"] = recordingFile.map { .string($0) }
 
+        let name = datacenter.map { JSONValue.object([("datacenter", .string($0))]).orderedJSON }
         do throws(FormatError) {
             return try .development(
                 configuration,
-                defaults: [defaults, https ? "ports { https = 0 }" : ""],
+                defaults: [defaults, https ? "ports { https = 0 }" : "", name ?? ""],
                 simulation: simulation,
                 readDatacenter: DatacenterSource.readPrintingNotes,
                 readSeedData: ConfigurationLoader.seedData,

@@ -18,8 +18,8 @@
 ///   - isolation: the actor that `body` runs on.
 ///   - body: the test.
 /// - Returns: the result of `body`.
-/// - Throws: ``FakeConsulError`` if the simulation cannot start, or with the code `inconclusive` if a fault is known to
-///   have affected no client; or any error that `body` throws.
+/// - Throws: ``FakeConsulError`` if the simulation cannot start, if a spawned task fails, or with the code
+///   `inconclusive` if a fault is known to have affected no client; or any error that `body` throws.
 @_disfavoredOverload
 public func withFakeConsul<Result>(
     _ options: FakeConsul.Options = FakeConsul.Options(),
@@ -41,7 +41,12 @@ package func runTest<Result>(
         // Capturing the isolation keeps this closure on the caller's actor.
         _ = isolation
         do {
-            return try await body(consul)
+            let result = try await consul.withTestScope {
+                _ = isolation
+                return try await body(consul)
+            }
+            try await consul.endTasks()
+            return result
         } catch {
             consul.hasFailed { $0 = $0 || !(error is CancellationError) }
             throw error
@@ -49,7 +54,7 @@ package func runTest<Result>(
     }
 }
 
-/// Runs a test, checks that its faults have had an effect, and stops the simulation in any case.
+/// Runs a test, makes the checks at its end, and stops the simulation in any case.
 package func runTest<Result>(
     on consul: FakeConsul,
     isolation: isolated (any Actor)? = #isolation,
@@ -57,7 +62,7 @@ package func runTest<Result>(
 ) async throws -> Result {
     try await withCleanup({ await consul.stop() }) {
         let result = try await body(consul)
-        try await consul.checkFaultsHadEffect()
+        try await consul.finishTest()
         return result
     }
 }
@@ -90,9 +95,18 @@ extension FakeConsul {
         )
     }
 
+    /// Ends the tasks of a test whose body has returned, and throws if they have failed or the test lacks evidence.
+    package func finishTest() async throws(FakeConsulError) {
+        // The failure has been reported, and its report lists the errors of the tasks.
+        guard !hasTestFailed else { return }
+
+        try await endTasks()
+        try checkFaultsHadEffect()
+    }
+
     /// Throws if a fault is known to have touched nothing, or a client was given an agent without a port, unless the
     /// test has failed anyway.
-    package func checkFaultsHadEffect() throws(FakeConsulError) {
+    private func checkFaultsHadEffect() throws(FakeConsulError) {
         if let message = missingPort({ $0 }), !hasTestFailed {
             throw FakeConsulError(message)
         }
@@ -119,41 +133,21 @@ extension FakeConsul {
     /// Prepares a shared simulation for its next test, which only sees its own requests.
     package func beginSharedTest(_ name: TestName) async throws {
         let isFirst = sharingTest { exchange(&$0, with: name) } == nil
-        let deadline = now + Self.maxRecoveryTime
-        while !isFirst, !hasRecovered {
-            guard now < deadline else {
-                throw FakeConsulError(
-                    .timedOut,
-                    "the shared cluster has not recovered from the faults of an earlier test (\(summary)): give that "
-                        + "test its own cluster"
-                )
-            }
-            try await advance(.by(.seconds(2)), .keep, limit: nil)
+        if !isFirst {
+            try await recover()
         }
 
         try runningHost().perform(.clearJournal)
+        host.world.beginTest()
         host.world.recordTimeline(listsInProcessClients: true)
     }
 
-    private static let maxRecoveryTime = Duration.seconds(600)
-
-    /// True if the cluster works, and can survive the next crash. A server that was down returns without its vote.
-    private var hasRecovered: Bool {
-        let agents = cluster.agents
-        let servers = agents.filter(\.isServer)
-        guard servers.allSatisfy({ $0.isVoter && host.hasReadyLeader(in: $0.datacenter) }) else { return false }
-
-        // An agent that has restarted must find the servers again. It may list one as leaving for good.
-        return agents.allSatisfy { agent in
-            let found = agent.members.filter { $0.status == .alive || $0.status == .leaving }.map(\.name)
-            return agent.members.isEmpty
-                || servers.allSatisfy { $0.datacenter != agent.datacenter || found.contains($0.node) }
-        }
-    }
-
-    /// Reports on that test, and undoes its faults.
-    package func endSharedTest() {
+    /// Reports on that test, ends its tasks, and undoes its faults.
+    package func endSharedTest() async {
         printDiagnostics()
+        _ = await cancelTasks()
+        tasks.reset()
+
         let hasFailed = self.hasFailed { exchange(&$0, with: false) }
         hasEarlierFailure { $0 = $0 || hasFailed }
         hasShownSeed { $0 = false }
@@ -203,7 +197,7 @@ extension FakeConsul {
     package nonisolated var isOnSimulationThread: Bool { loop.isCurrent }
 
     /// The run of `simulate` that the caller is part of. The test's other tasks are part of none.
-    private nonisolated var callersRun: SimulationRun? {
+    nonisolated var callersRun: SimulationRun? {
         loop.isCurrent || SimulatedTask.current.get() != nil ? loop.simulation : nil
     }
 

@@ -30,6 +30,8 @@ public actor FakeConsul {
     private(set) var isStopPending = false
 
     package nonisolated let presence = ClientPresence()
+    /// The tasks that the test has spawned.
+    package nonisolated let tasks = OwnedTasks()
     /// The real time for which an advance waits for a first client. It shrinks while other tests keep the process busy.
     var newClientTimeout = Duration.milliseconds(100)
     /// The number of requests in the journal when the test last advanced the clock or waited; nil if it never has.
@@ -39,6 +41,8 @@ public actor FakeConsul {
     var tokenMask = TokenMask()
     /// The term of the first datacenter's leader before the latest fault or forced election.
     var termBeforeFault: Term?
+    /// The number of tokens with a lifetime so far. Their policies need unique names.
+    var expiringTokenCount = 0
 
     /// The virtual clock, for other threads.
     let time: Locked<VirtualClock>
@@ -58,6 +62,8 @@ public actor FakeConsul {
     /// The address of the same agent's HTTPS API, as `host:port`; nil without ``Options/https`` or `ports.https`.
     /// `FakeConsulTesting` adds `httpsURL`.
     public nonisolated var httpsAddress: String? { address.isEmpty ? nil : defaultAgent.httpsAddress }
+    /// The address of the same agent's DNS server over UDP and TCP, as `host:port`; nil if `ports.dns` is -1.
+    public nonisolated var dnsAddress: String? { address.isEmpty ? nil : defaultAgent.dnsAddress }
     /// The certificate of the CA that a client must trust for HTTPS, in PEM; nil without ``Options/https``.
     public nonisolated let caCertificate: String?
     private nonisolated let defaultAgent: AgentInfo
@@ -124,7 +130,7 @@ public actor FakeConsul {
                 agents = plan.agents.indices.map { AgentInfo($0, of: host) }
             } else {
                 try host.openTLS(configuration, certificates)
-                agents = try Self.listen(host, configuration.simulation, port: options.port)
+                agents = try Self.listen(host, configuration.simulation, port: test.firstPort, fixed: options.port)
                 host.startAudit(configuration)
                 if test.name != nil {
                     host.world.recordTimeline(listsInProcessClients: true)
@@ -176,12 +182,16 @@ public actor FakeConsul {
 
     /// Starts a simulation whose clients are other processes.
     ///
-    /// - Parameter defaults: settings in HCL or JSON that those of the options override.
+    /// - Parameters:
+    ///   - defaults: settings in HCL or JSON that those of the options override.
+    ///   - firstPort: the HTTP port of the first agent, from which those of the others follow; 0 for free ports.
     package static func startForPrograms(
         _ options: Options,
-        defaults: String = ""
+        defaults: String = "",
+        firstPort: Int = 0
     ) async throws(FakeConsulError) -> FakeConsul {
-        try await start(options, configuration(for: options, defaults: defaults), TestContext(hasLocalClients: false))
+        let test = TestContext(hasLocalClients: false, firstPort: firstPort)
+        return try await start(options, configuration(for: options, defaults: defaults), test)
     }
 
     /// Starts the simulation of a test, and records it if there is a directory for that.
@@ -212,6 +222,11 @@ public actor FakeConsul {
                 "conflicts with a configuration that has a certificate or disables the port",
                 field: "https"
             )
+        }
+
+        let datacenter = configuration.identity.datacenter
+        guard options.datacenter == nil || options.datacenter?.lowercased() == datacenter else {
+            throw FakeConsulError("conflicts with the configuration, which names \(datacenter)", field: "datacenter")
         }
 
         try checkMemory(for: configuration)
@@ -265,18 +280,24 @@ public actor FakeConsul {
     }
 
     /// Opens the ports of all agents and of the control API.
+    ///
+    /// - Parameters:
+    ///   - port: the HTTP port of the first agent, from which those of the others follow; 0 for free ports.
+    ///   - fixed: the HTTP port of the default agent instead, unless it is 0.
     package static func listen(
         _ host: Host,
         _ settings: AgentConfiguration.Simulation = AgentConfiguration.Simulation(),
-        port: Int
+        port: Int,
+        fixed: Int = 0
     ) throws(IOError) -> [AgentInfo] {
+        let fixedAgent: Int? = fixed > 0 ? host.plan.defaultAgent : nil
         try host.listen(settings, httpPort: port) { number, configuration in
             func loopback(_ port: Int) -> [ListenAddress] {
                 [.tcp(ip: "127.0.0.1", port: UInt16(clamping: port))]
             }
 
             return AgentListeners.Addresses(
-                http: loopback(ClusterPlan.port(port, of: number)),
+                http: loopback(number == fixedAgent ? fixed : ClusterPlan.port(port, of: number)),
                 https: host.listeners.tls == nil ? [] : loopback(configuration.ports.https),
                 // DNS gets any free port, because several simulations may have the same configuration.
                 dns: configuration.ports.dns >= 0 ? loopback(0) : []
@@ -286,7 +307,7 @@ public actor FakeConsul {
         return host.plan.agents.indices.map { AgentInfo($0, of: host) }
     }
 
-    /// Stops the simulation and closes its ports and connections. Later calls do nothing.
+    /// Stops the simulation, closes its ports and connections, and cancels the spawned tasks. Later calls do nothing.
     ///
     /// You can still inspect the final state, such as the ``journal``. Everything else throws.
     public func stop() {
@@ -298,33 +319,12 @@ public actor FakeConsul {
             return
         }
 
+        tasks.cancel()
         printDiagnostics()
         isStopped = true
         loop.core = nil
         host.close()
         loop.stop()
-    }
-
-    /// Creates an ACL token with these rules, in HCL or JSON, and returns its secret.
-    ///
-    /// Unlike a token from `PUT /v1/acl/token`, it works at once at every agent, and comes back if the servers lose
-    /// their data. If you have changed or deleted the token or its policy, that remains so. The secrets follow from the
-    /// seed, so they repeat after a reset.
-    ///
-    /// - Throws: ``FakeConsulError`` if the rules are invalid, or ACLs are disabled.
-    public func createToken(rules: String) throws(FakeConsulError) -> String {
-        try runningHost().perform(.addToken(rules: rules, isShared: false)).token
-    }
-
-    /// Deletes the ACL token with this secret. As in Consul, a client agent may go on accepting it for its own
-    /// endpoints until its cache expires, by default for 30 seconds.
-    ///
-    /// - Throws: ``FakeConsulError`` with the status 403 if there is no such token.
-    public func revoke(_ token: String, filePath: String = #filePath, line: Int = #line) async throws {
-        try await called(at: filePath, line) {
-            let accessor = try await withToken(token).request("GET", "/v1/acl/token/self")["AccessorID"].string()
-            try await transport.request("DELETE", "/v1/acl/token/" + accessor).requireTrue()
-        }
     }
 
     /// Returns the host for a call that changes the simulation.

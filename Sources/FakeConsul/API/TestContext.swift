@@ -40,6 +40,8 @@ struct TestContext: Sendable {
     var startsIsolated = false
     /// False if the clients are programs, so that none runs in this process.
     var hasLocalClients = true
+    /// The HTTP port of the first agent, from which those of the others follow; 0 for free ports.
+    var firstPort = 0
     /// Nil unless the simulation is for one of a range of seeds.
     var seedRun: SeedRun?
 }

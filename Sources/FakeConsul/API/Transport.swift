@@ -56,8 +56,8 @@ extension FakeConsul {
 
         /// Sends a request for a typed helper. A manual clock advances for as long as the request needs.
         ///
-        /// A read that fails with a server error is retried while the datacenter has a leader, because the agent may
-        /// not have learned of an election yet.
+        /// If the test's own read fails with a server error, it is retried while the datacenter has a leader, because
+        /// the agent may not have learned of an election yet. The code under test gets every error.
         ///
         /// - Parameter isOptional: true if the status 404 is a result rather than an error.
         /// - Throws: `FakeConsulError` for any other status than 2xx.
@@ -77,10 +77,11 @@ extension FakeConsul {
             var request = ClientRequest(method, target + mode, headers: headers, body: body)
             request.advancesClock = true
             request.isOwn = !isClient
+            let mayRetry = method == "GET" && isUsedByTest
             var response = try await send(request, at: nil)
 
             let deadline = consul.ownClock.now + Self.retryPeriod
-            while method == "GET", response.status >= 500, consul.ownClock.now < deadline, await hasLeader {
+            while mayRetry, response.status >= 500, consul.ownClock.now < deadline, await hasLeader {
                 try await consul.letTimePass(Self.retryInterval)
                 response = try await send(request, at: nil)
             }
@@ -128,7 +129,7 @@ public protocol ConsulAPI: Sendable {
 
 extension ConsulAPI {
     /// A connection whose helpers count as the code under test: wire rules apply to them, the journal lists them, and
-    /// they need a token.
+    /// they need a token. Each call throws at the first error, without a retry.
     public var asClient: FakeConsul.Transport {
         var transport = transport
         transport.isClient = true

@@ -136,21 +136,6 @@ struct FakeConsulAgentsTests {
         }
     }
 
-    @Test func ports_areAThousandApart() async throws {
-        // Below the ephemeral range. Some of these ports may still be in use.
-        var port = 20_000
-        var consul: FakeConsul?
-        while consul == nil, port < 20_010 {
-            port += 1
-            consul = try? await FakeConsul.start(.init(clients: 1, port: port))
-        }
-
-        let cluster = try require(consul)
-        expectEqual(cluster.agents.map(\.address), ["127.0.0.1:\(port)", "127.0.0.1:\(port + 1000)"])
-
-        await cluster.stop()
-    }
-
     @Test func impossibleClusters_areRejected() async throws {
         func errorMessage(_ servers: Int?, _ clients: Int?, _ text: String = "") async -> String? {
             do {

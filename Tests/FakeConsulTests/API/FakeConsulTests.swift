@@ -88,6 +88,13 @@ struct FakeConsulTests {
         }
     }
 
+    @Test(arguments: [FakeConsul.Options(), .init(servers: 3, clients: 2)])
+    func fixedPort_isThatOfTheClientsAgent(options: FakeConsul.Options) async throws {
+        var options = options
+        options.port = Int(try freePort())
+        try await withFakeConsul(options) { [port = options.port] in expectEqual($0.port, port) }
+    }
+
     @Test func takenPort_isRejectedWithConsulsMessage() async throws {
         let consul = try await FakeConsul.start()
         let port = try require(Int(consul.address.split(separator: ":")[1]))

@@ -17,6 +17,7 @@ public struct FakeConsulError: Error, Hashable, Sendable, CustomStringConvertibl
         private enum Kind: String {
             case invalidArgument, startFailed, stopped, connectionRefused, connectionReset, errorResponse
             case invalidResponse, timedOut, simulationFailed, outsideSimulation, inconclusive, verificationFailed
+            case taskFailed
         }
 
         private let kind: Kind
@@ -42,6 +43,8 @@ public struct FakeConsulError: Error, Hashable, Sendable, CustomStringConvertibl
         public static let simulationFailed = Code(kind: .simulationFailed)
         /// The requests in the journal don't meet an expectation.
         public static let verificationFailed = Code(kind: .verificationFailed)
+        /// A task that the test has spawned threw an error, or stayed busy after its cancellation.
+        public static let taskFailed = Code(kind: .taskFailed)
         /// Nothing failed, but the test lacks evidence, for example because a wire rule was never applied.
         public static let inconclusive = Code(kind: .inconclusive)
         /// Code inside `simulate` ran outside the simulation's executor, so the run can't be repeated.

@@ -199,15 +199,19 @@ package final class RealTimeDriver: Sendable {
         }
 
         // Each agent's ports are 1,000 above those of the one before, and the program uses the first client agent.
-        options.port = 8_500 - 1_000 * (cluster.clients > 0 ? cluster.servers : 0)
+        let port = 8_500 - 1_000 * (cluster.clients > 0 ? cluster.servers : 0)
         let settings: JSONValue = [
-            "ports": ["https": .number(options.port + 1)],
+            "ports": ["https": .number(port + 1)],
             "tls": ["https": ["cert_file": .string(certificate.file), "key_file": .string(certificate.key)]],
         ]
         options.configuration = (try? TLSContext.client(nil, verifies: false)) == nil ? "" : settings.compact
 
         do {
-            return try await FakeConsul.startForPrograms(options, defaults: cluster.options.configuration)
+            return try await FakeConsul.startForPrograms(
+                options,
+                defaults: cluster.options.configuration,
+                firstPort: port
+            )
         } catch {
             // The program might reach a real agent.
             throw FakeConsulError(
