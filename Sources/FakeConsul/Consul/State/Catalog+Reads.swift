@@ -406,7 +406,7 @@ extension Catalog {
         return found.sorted { $0.key < $1.key }.map(\.value)
     }
 
-    private static func worst(_ checks: [Stored<HealthCheck>]) -> HealthStatus {
+    static func worst(_ checks: [Stored<HealthCheck>]) -> HealthStatus {
         let statuses = checks.map(\.value.status)
         if statuses.contains(.critical) {
             return .critical

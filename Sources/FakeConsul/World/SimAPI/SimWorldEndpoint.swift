@@ -3,6 +3,7 @@
 /// The endpoints for the entire simulation: its state, history, scenario runs, agents and exporter.
 enum SimWorldEndpoint {
     static let operations: [SimAPI.Operation] = [
+        (.get, "/sim/v1/catalog", SimCatalogEndpoint.list),
         (.get, "/sim/v1/cluster", cluster),
         (.get, "/sim/v1/committed", committed),
         (.post, "/sim/v1/listeners", listen),
