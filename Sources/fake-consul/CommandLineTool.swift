@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
-import FakeConsulLibC
 
 extension Subcommand {
     /// fake-consul's own commands, in the order of the help. To add one, create a file and list the command here.
@@ -44,8 +43,10 @@ enum CommandLineTool {
         }
 
         if let line = Environment["COMP_LINE"] {
-            let commands = Subcommand.all(for: line.split(separator: " ").map(String.init))
-            completions(of: line, commands).forEach(Terminal.print)
+            // Bash also passes the command's name, the end of the word that it will replace, and the previous word.
+            let cursor = Environment["COMP_POINT"].flatMap { UInt16($0) }.map { Int($0) } ?? line.count
+            let completion = Completion(line: String(line.prefix(cursor)))
+            completion.words(replacing: arguments.count == 3 ? arguments[1] : nil).forEach(Terminal.print)
             return 0
         }
 
@@ -80,24 +81,15 @@ enum CommandLineTool {
             return 1
         case .unknown:
             let topLevel = commands.filter { !$0.name.contains(" ") }
-            Terminal.printError(unknownCommand(in: arguments, of: "fake-consul", topLevel) ?? usage(of: commands))
+            let message = UnknownCommand.message(
+                for: arguments,
+                of: "fake-consul",
+                topLevel,
+                nested: Subcommand.simulation
+            )
+            Terminal.printError(message ?? usage(of: commands))
             return 127
         }
-    }
-
-    /// The words that other tools have for the commands of `sim`.
-    private static let synonyms = [
-        "kill": "crash", "stop": "leave", "freeze": "pause", "delay": "slow", "latency": "slow", "isolate": "partition",
-    ]
-
-    /// Returns one line about an unknown command, with a suggestion; nil if the arguments name none.
-    static func unknownCommand(in arguments: [String], of parent: String, _ commands: [Subcommand]) -> String? {
-        guard let word = arguments.first(where: { !$0.isEmpty && !$0.hasPrefix("-") && $0 != "help" }) else {
-            return nil
-        }
-
-        let hint = SpellingSuggestion.hint(for: synonyms[word] ?? word, among: commands.map(\.lastName))
-        return "\(parent): unknown command \(GoQuote.quote(word))" + (hint ?? ". `\(parent) -help` lists the commands")
     }
 
     /// Prints a flag error with the message of Go's `flag` package, and returns the exit status.
@@ -160,72 +152,5 @@ enum CommandLineTool {
         }
 
         return parts.joined(separator: "\n\n")
-    }
-}
-
-extension CommandLineTool {
-    /// Returns the completions for a command line, as bash's `complete -C` expects: the shell runs the command with the
-    /// unfinished line in `COMP_LINE`, and takes each line of the output as a suggestion.
-    static func completions(of line: String, _ commands: [Subcommand]) -> [String] {
-        var given = line.split(separator: " ", omittingEmptySubsequences: true).dropFirst().map(String.init)
-        let last = line.hasSuffix(" ") ? "" : given.popLast() ?? ""
-        let path = given.prefix { !$0.hasPrefix("-") }
-        var candidates: [String] = []
-
-        if last.hasPrefix("-") {
-            let command = commands.last {
-                path.starts(with: $0.name.split(separator: " ").map(String.init))
-            }
-            candidates = (command?.flags() ?? []).map { "-" + $0.name } + ["-help"]
-        } else {
-            for command in commands where command.name != Subcommand.lockstep.name {
-                let name = command.name.split(separator: " ").map(String.init)
-                if name.count == path.count + 1, name.starts(with: path) {
-                    candidates.append(name[path.count])
-                }
-            }
-        }
-
-        return candidates.filter { $0.hasPrefix(last) }.sorted()
-    }
-}
-
-enum Terminal {
-    static func print(_ text: String) {
-        print(Array(text.utf8))
-    }
-
-    /// Prints bytes that need not be UTF-8.
-    static func print(_ bytes: [UInt8]) {
-        write(bytes + [UInt8(ascii: "\n")], to: STDOUT_FILENO)
-    }
-
-    static func printError(_ text: String) {
-        write(Array(text.utf8) + [UInt8(ascii: "\n")], to: STDERR_FILENO)
-    }
-
-    private static func write(_ bytes: [UInt8], to descriptor: Int32) {
-        var bytes = bytes[...]
-        while !bytes.isEmpty {
-            let count = bytes.withUnsafeBytes { FakeConsulLibC.write(descriptor, $0.baseAddress, $0.count) }
-            // The reader is gone, so there is nowhere to report the error.
-            guard count > 0 else { return }
-            bytes = bytes.dropFirst(count)
-        }
-    }
-
-    /// Formats rows as Consul's tables: aligned columns, two spaces apart or more.
-    static func table(_ rows: [[String]], gap: Int = 2) -> [String] {
-        let count = rows.map(\.count).max() ?? 0
-        let widths = (0..<count).map { column in
-            rows.map { $0.count > column ? $0[column].count : 0 }.max() ?? 0
-        }
-        return rows.map { row in
-            row.enumerated()
-                .map { column, cell in
-                    column == row.count - 1 ? cell : cell + String(repeating: " ", count: widths[column] - cell.count)
-                }
-                .joined(separator: String(repeating: " ", count: gap))
-        }
     }
 }

@@ -99,7 +99,7 @@ struct Subcommand: Sendable {
                 return 0
             } catch let failure as CommandError {
                 if !failure.message.isEmpty {
-                    Terminal.printError(failure.message)
+                    Terminal.printErrorReport(failure.message)
                 }
                 return failure.status
             } catch {
@@ -142,7 +142,7 @@ struct Subcommand: Sendable {
 
         return Subcommand(name, CommandHelp(of: name).summary, flags: [], usage: usage()) { arguments in
             // Consul's own groups print their help for an unknown subcommand too.
-            let unknown = CommandLineTool.unknownCommand(in: arguments, of: "\(program) \(name)", subcommands())
+            let unknown = UnknownCommand.message(for: arguments, of: "\(program) \(name)", subcommands())
             Terminal.printError(program == "fake-consul" ? unknown ?? usage() : usage())
             return 1
         }

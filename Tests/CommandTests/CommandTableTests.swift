@@ -109,10 +109,11 @@ struct CommandTableTests {
         }
     }
 
-    @Test func explanation_listsTheFlagsOfAgents() {
-        let lines = AgentCommand.explanation(of: .invalid("flag needs an argument: -node")).split(separator: "\n")
-        expectEqual(lines.prefix(3), ["flag needs an argument: -node", "Usage:", "  -advertise value"])
-        expectEqual(lines.last, "==> error parsing flags: flag needs an argument: -node")
+    @Test func explanation_isOneLine_forTheFlagsOfAgents() {
+        expectEqual(
+            AgentCommand.explanation(of: .invalid("flag needs an argument: -node")),
+            "==> error parsing flags: flag needs an argument: -node. `fake-consul agent -help` lists the options"
+        )
         expectEqual(
             AgentCommand.explanation(of: .extra(["a", "b"])),
             "==> Unexpected extra arguments: [a b]"

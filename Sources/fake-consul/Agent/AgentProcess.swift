@@ -211,12 +211,7 @@ final class AgentProcess {
     func run() -> Int32 {
         // The agent of a copy takes its name and ID from the source, not from this configuration.
         let isPlainAgent = cluster.isSingleAgent && configuration.simulation.copy == nil
-        let banner = isPlainAgent ? configuration.banner(ending: host.bannerFooter) : host.banner(seed: seed)
-        // Consul prints its banner first. Ours has ports and a token that the startup log must not push off the screen.
-        let isBannerLast = !isPlainAgent || configuration.createdManagementToken != nil
-        if !isBannerLast {
-            Terminal.print(banner)
-        }
+        Terminal.print(isPlainAgent ? configuration.banner(ending: host.bannerFooter) : host.banner(seed: seed))
 
         if let errorMessage = startBackgroundWork() {
             log.skipPending()
@@ -232,9 +227,6 @@ final class AgentProcess {
 
         loop.add(log)
         log.flush()
-        if isBannerLast {
-            Terminal.print(banner)
-        }
         dataDirectoryHint.map(ConfigurationLoader.printOnce)
 
         whenReady { $0.announceReady() }

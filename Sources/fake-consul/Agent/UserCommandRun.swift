@@ -193,7 +193,7 @@ final class UserCommandRun {
     }
 
     static func printNotice(_ message: String) {
-        Terminal.printError("fake-consul run: \(message)")
+        Terminal.printErrorReport(message, after: "fake-consul run: ")
     }
 }
 

@@ -205,7 +205,8 @@ extension JSONValue {
     fileprivate var unknownFields: [String] {
         guard members.count <= StrictObject.maxFieldCount else { return [] }
         return members.map(\.name).filter {
-            !Self.knownFields.contains($0) && SpellingSuggestion.hint(for: $0, among: Self.knownFields) == nil
+            SpellingSuggestion.closest($0, among: Self.knownFields) == nil
+                && SpellingSuggestion.corrections(of: $0, among: Self.knownFields).isEmpty
         }
     }
 

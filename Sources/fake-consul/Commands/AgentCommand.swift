@@ -31,15 +31,10 @@ enum AgentCommand {
         case .help:
             usage
         case .invalid(let message):
-            flags.explanation(of: error) + "==> error parsing flags: \(message)" + advice(for: error)
+            "==> error parsing flags: \(message)" + CommonFlags.hint(for: error, in: "agent", flags)
         case .extra(let arguments):
             "==> Unexpected extra arguments: [\(arguments.joined(separator: " "))]"
         }
-    }
-
-    private static func advice(for error: FlagSet.ParseError) -> String {
-        let advice = FlagSet.unknownName(in: error).flatMap { CommonFlags.advice(for: $0, flags) }
-        return advice.map { "; " + $0 } ?? ""
     }
 
     fileprivate static func run(_ arguments: [String]) -> Int32 {

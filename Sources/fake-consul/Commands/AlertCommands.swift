@@ -39,7 +39,7 @@ extension Subcommand {
             verdict = .inconclusive("a Prometheus of promtool's version would not load these rules")
         }
 
-        Terminal.print(([verdict.description] + lines).joined(separator: "\n"))
+        Terminal.printReport(([verdict.description] + lines).joined(separator: "\n"))
         try finish(with: verdict, call, scraping, RuleFile(merging: files))
     }
 

@@ -170,7 +170,7 @@ struct AlertTestCommand {
         var test = try result.get()
         test.allowsInconclusive = call.allowsInconclusive
         try reports.write(test)
-        Terminal.print(call.isJSON ? test.json : report(of: test))
+        call.isJSON ? Terminal.print(test.json) : Terminal.printReport(report(of: test))
         try call.requirePass(test.verdict)
     }
 

@@ -38,7 +38,7 @@ private enum ExamRunner {
         if reproduction != nil {
             report.notes.append("FAKE_CONSUL_SCHEDULE is set, so only that run was performed")
         }
-        Terminal.print(call.isJSON ? report.json : "\(report)")
+        call.isJSON ? Terminal.print(report.json) : Terminal.printReport("\(report)")
         try reports.write(report)
 
         if let interruption {

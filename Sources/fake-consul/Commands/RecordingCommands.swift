@@ -61,7 +61,7 @@ extension Subcommand {
 
         let verdict = replay.verdict
         // PASS would read as the result of the recorded test.
-        Terminal.print(verdict.isPass ? "Replayed " + verdict.reason : verdict.description)
+        Terminal.printReport(verdict.isPass ? "Replayed " + verdict.reason : verdict.description)
 
         if call.isOn("serve") {
             let token = try recording.managementToken()

@@ -65,7 +65,7 @@ enum RunCommand {
             let names = list.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
             let releases = try names.map { try ClusterOptions.release($0, of: "sim-consul-version") }.sorted()
             let verdict = try runEachRelease(command, options, releases, recordingTo: values["sim-record"] ?? "")
-            Terminal.printError("\n\(verdict)")
+            Terminal.printErrorReport("\n\(verdict)")
             return verdict.exitStatus(allowingInconclusive: allowsInconclusive)
         } catch {
             return report(error, prefix: "fake-consul run: ")
@@ -116,7 +116,7 @@ enum RunCommand {
         let run = UserCommandRun(command, in: process)
         try run.run(randomFaults(of: process))
 
-        run.scenarioRun.map { Terminal.printError("\($0)") }
+        run.scenarioRun.map { Terminal.printErrorReport("\($0)") }
         guard let status = run.status, status != 0 else { return run }
 
         var lines = run.timeline
@@ -149,7 +149,8 @@ enum RunCommand {
     }
 
     private static func explain(_ error: FlagSet.ParseError) -> String {
-        CommonFlags.explanation(of: error, in: "run", AgentCommand.flags) ?? AgentCommand.explanation(of: error)
+        CommonFlags.explanation(of: error, in: "run", FlagSet(Subcommand.run.flags()))
+            ?? AgentCommand.explanation(of: error)
     }
 
     // MARK: Several releases
@@ -178,7 +179,7 @@ enum RunCommand {
             verdicts.append(verdict)
         }
 
-        Terminal.printError("\n" + Terminal.table(rows).joined(separator: "\n"))
+        Terminal.printErrorReport("\n" + Terminal.table(rows).joined(separator: "\n"))
 
         return Verdict(
             combining: verdicts,

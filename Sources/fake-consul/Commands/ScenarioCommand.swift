@@ -170,7 +170,7 @@ struct ScenarioCommand: Sendable {
 
     /// Standard output belongs to the command, if there is one.
     private func show(_ report: String, isError: Bool = false) {
-        call.command == nil && !isError ? Terminal.print(report) : Terminal.printError(report)
+        call.command == nil && !isError ? Terminal.printReport(report) : Terminal.printErrorReport(report)
     }
 
     private func seed(of scenario: Scenario) -> UInt64 {
@@ -225,7 +225,7 @@ struct ScenarioCommand: Sendable {
     }
 
     private func shrink(_ scenario: Scenario, after run: ScenarioRun) throws {
-        Terminal.printError("\(run)\n\nShrinking to the smallest scenario that still fails...\n")
+        Terminal.printErrorReport("\(run)\n\nShrinking to the smallest scenario that still fails...\n")
         let smallest = try ProgressReporter.show(Progress(total: nil, unit: "attempt")) { reporter in
             try runtime.handlingSignals { scenario.minimized(from: run, with: runner, progress: reporter.record) }
         }
@@ -397,7 +397,7 @@ struct ScenarioCommand: Sendable {
 
                 let passedWithoutFaults = run.settings.schedule.faults == [] && run.failures.isEmpty
                 let result = passedWithoutFaults ? "No failure without random faults (seed \(run.seed))" : run.summary
-                Terminal.printError((settings.isRerun ? "Shrinking: " : "") + result)
+                Terminal.printErrorReport(result, after: settings.isRerun ? "Shrinking: " : "")
                 return run
             }
             runs.append(try search.result())

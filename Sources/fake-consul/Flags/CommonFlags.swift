@@ -13,14 +13,18 @@ enum CommonFlags {
         all.contains { $0.name == name }
     }
 
+    static func withoutPrefix(_ name: String) -> String {
+        name.hasPrefix(prefix) ? String(name.dropFirst(prefix.count)) : name
+    }
+
     /// Returns what to type instead of a flag that a command doesn't have; nil if no other command suggests it.
     static func advice(for name: String, _ flags: FlagSet) -> String? {
         func spelling(_ name: String) -> String? {
             flags.flags.first { $0.name == name || $0.name == prefix + name }.map { "-" + $0.name }
         }
 
-        let bare = name.hasPrefix(prefix) ? String(name.dropFirst(prefix.count)) : name
-        if let spelling = spelling(bare) {
+        let bare = withoutPrefix(name)
+        if contains(bare), let spelling = spelling(bare) {
             return "use \(spelling)"
         }
         if bare == "seeds", let seed = spelling("seed") {
@@ -45,11 +49,18 @@ enum CommonFlags {
     /// Returns the message for an invalid flag of one of fake-consul's own commands.
     static func explanation(of error: FlagSet.ParseError, in command: String, _ flags: FlagSet) -> String? {
         guard case .invalid(let message) = error else { return nil }
+        return "fake-consul \(command): \(message)" + hint(for: error, in: command == "run" ? "agent" : command, flags)
+    }
 
-        let advice = FlagSet.unknownName(in: error).flatMap { Self.advice(for: $0, flags) }
-        let help = ". `fake-consul \(command == "run" ? "agent" : command) -help` lists the options"
-        let hint: String = advice.map { "; " + $0 } ?? flags.hint(for: error) ?? help
-        return "fake-consul \(command): \(message)\(hint)"
+    /// Returns the end of such a message: what to type instead, or else where to look.
+    static func hint(for error: FlagSet.ParseError, in command: String, _ flags: FlagSet) -> String {
+        let help = ". `fake-consul \(command) -help` lists the options"
+        guard let name = FlagSet.unknownName(in: error) else { return help }
+        // These are no misspellings. For example, -token is an ACL token, which -sim-token is not.
+        guard !CommandHelp(of: "agent options").flags.contains(where: { $0.name == name }) else { return help }
+
+        let advice: String? = advice(for: name, flags).map { "; " + $0 }
+        return advice ?? flags.hint(for: error) ?? help
     }
 }
 

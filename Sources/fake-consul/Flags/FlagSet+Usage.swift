@@ -15,7 +15,26 @@ extension FlagSet {
     /// similar.
     func hint(for error: ParseError) -> String? {
         guard let name = Self.unknownName(in: error) else { return nil }
-        return SpellingSuggestion.hint(for: "-" + name, among: flags.map { "-" + $0.name })
+
+        // The prefix is left out, because it would make all of our flags look similar.
+        let bare = CommonFlags.withoutPrefix(name)
+        let own = flags.map(\.name).filter { $0.hasPrefix(CommonFlags.prefix) }
+        let others = flags.map(\.name).filter { !own.contains($0) }
+        let bareNames = own.map(CommonFlags.withoutPrefix)
+        var groups: [[String]] = [bareNames + others + own]
+        if bare != name {
+            groups = [bareNames, others]
+        }
+
+        for group in groups {
+            let found = group.contains(bare) ? [bare] : SpellingSuggestion.corrections(of: bare, among: group)
+            if !found.isEmpty {
+                let spellings = found.map { others.contains($0) || own.contains($0) ? $0 : CommonFlags.prefix + $0 }
+                return SpellingSuggestion.hint(naming: spellings.unique.map { "-" + $0 })
+            }
+        }
+
+        return nil
     }
 
     /// Returns the flag's name if the error is about an unknown flag.

@@ -45,13 +45,16 @@ enum Invocation: Equatable {
             return
         }
 
-        if isHelpRequested {
+        let end = start + name.split(separator: " ").count
+        let isGroup = commands.contains { $0.hasPrefix(name + " ") }
+        if isGroup, arguments.dropFirst(end).first == "help" {
+            self.init(["-help"] + arguments[..<end] + arguments[(end + 1)...], commands: commands)
+        } else if isHelpRequested {
             self = .help(name)
         } else if leading.contains(where: { $0.hasPrefix("-") }) {
             self = .misplacedFlags(before: name)
         } else {
-            let words = name.split(separator: " ").count
-            self = .command(name, arguments: Array(arguments[(start + words)...]))
+            self = .command(name, arguments: Array(arguments[end...]))
         }
     }
 

@@ -45,7 +45,7 @@ final class ProgressReporter: Sendable {
     func print(_ line: String) {
         state { state in
             state.statusLine.clear()
-            Terminal.printError(line)
+            Terminal.printErrorReport(line)
         }
     }
 

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: MIT
 
-import FakeConsul
 import FakeConsulLibC
 
 /// A line on standard error that is redrawn in place. It shows nothing unless the terminal can move its cursor.
 struct StatusLine {
-    let isShown = isatty(STDERR_FILENO) == 1 && Environment["TERM"] != "dumb"
+    let isShown = Terminal.understandsEscapes(STDERR_FILENO)
     private var last = ""
 
     private static let eraseLineAbove = "\u{1b}[1A\u{1b}[K"

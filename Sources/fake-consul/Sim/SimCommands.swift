@@ -5,7 +5,7 @@ import FakeConsulLibC
 
 extension Subcommand {
     static var simulation: [Subcommand] {
-        statusCommands + faultCommands + clockCommands + wireCommands + [saveSeedData]
+        [statusCommands, faultCommands, healthCommands, clockCommands, wireCommands, [saveSeedData]].flatMap { $0 }
     }
 
     static let sim = group(
@@ -19,7 +19,7 @@ extension Subcommand {
                 "Raft, disks and clocks",
                 ["elect", "transfer-leadership", "lag", "recover", "fill-disk", "slow-disk", "skew-clock"]
             ),
-            ("Service instances", ["scale", "deploy", "untidy"]),
+            ("Service instances", ["health", "deregister", "scale", "deploy", "untidy"]),
             ("Virtual time", ["clock", "advance", "sleep"]),
             ("Manage the simulation", ["listen", "reset", "save"]),
         ],
@@ -446,7 +446,7 @@ extension Subcommand {
 
     /// Returns the flag for a field. An upgrade's `-wait` is the field `waits`, because every scenario step already has
     /// a `wait`.
-    private static func flagName(_ field: String) -> String {
+    static func flagName(_ field: String) -> String {
         field == "waits" ? "wait" : String(field.map { $0 == "_" ? "-" : $0 })
     }
 
@@ -494,14 +494,18 @@ extension Subcommand {
         let until = value["until"].map { " until \($0.text)" } ?? ""
         let wait = value["waits_for"].map { ", waiting for \($0.text)" } ?? ""
         let counters = value["matched"].map { ": matched \($0.text), applied \(value.text("applied"))" } ?? ""
-        return "\(value.text("id")) \(value.text("summary"))\(until)\(wait)\(counters)"
+        let held = value["held"].map { ", holding \($0.text)" } ?? ""
+        return "\(value.text("id")) \(value.text("summary"))\(until)\(wait)\(counters)\(held)"
     }
 
     private static func undo(_ call: CommandCall) throws {
         let id = try call.requiredArgument("a fault's ID, such as f1")
         let response = try call.send("DELETE", "/sim/v1/faults/" + id.escaped, [])
         let verdict = lackOfEffect(response.json).map(Verdict.inconclusive)
-        call.print(response) { [undone($0), verdict?.description].compactMap { $0 } }
+        call.print(response) { [undone($0)] }
+        if let verdict, !call.isJSON {
+            Terminal.printReport(verdict.description)
+        }
         try verdict.map(call.requirePass)
     }
 
@@ -521,73 +525,5 @@ extension JSONValue {
     /// Returns an integer member followed by a noun, such as `2 instances`.
     func count(_ name: String, of noun: String) -> String {
         counted(Int(text(name)) ?? 0, noun)
-    }
-}
-
-extension CommandCall {
-    var isJSON: Bool { isOn("json") }
-
-    /// The simulation that the command controls.
-    fileprivate var simulation: SimulationRegistry.Entry {
-        get throws { try SimulationChoice.simulation(at: values["sim-addr"]) }
-    }
-
-    /// Sends a request to the simulation.
-    ///
-    /// - Throws: `CommandError` with the simulation's own message if it rejects the request.
-    func send(_ method: String, _ target: String, _ body: [UInt8] = []) throws -> ConsulResponse {
-        let simulation = try simulation
-        let address = simulation.address
-        let token = values["sim-token"] ?? Environment["CONSUL_SIM_TOKEN"] ?? ""
-        let response: ConsulResponse
-        do {
-            let headers = token.isEmpty ? [] : [(name: "X-Sim-Token", value: token)]
-            // An address copied from a browser ends in a slash.
-            let baseAddress = address.hasSuffix("/") ? String(address.dropLast()) : address
-            response = try AgentClient(address: baseAddress, headers: headers).send(method, target, body)
-        } catch {
-            throw CommandError(
-                """
-                Cannot reach a simulation at \(address): \(error)
-                Set CONSUL_SIM_ADDR to the address that `fake-consul agent` printed at startup.
-                """
-            )
-        }
-
-        if response.status == 200 {
-            if !isJSON {
-                let agent = simulation.agents.first.map { ", whose first agent is at \($0)" } ?? ""
-                ConfigurationLoader.printOnce("using the simulation at \(address)\(agent)")
-            }
-            return response
-        }
-
-        throw CommandError(response, fromControlAddress: address)
-    }
-
-    /// Returns a resource of the simulation, such as `faults`.
-    func read(_ resource: String) throws -> JSONValue {
-        JSONValue.reading(try send("GET", "/sim/v1/" + resource).body) ?? .null
-    }
-
-    /// Sends a request and prints the response: as JSON, or as the lines that the closure returns.
-    func report(
-        _ method: String,
-        _ target: String,
-        body: [UInt8] = [],
-        _ lines: (JSONValue) -> [String]
-    ) throws {
-        print(try send(method, target, body), lines)
-    }
-
-    /// Prints a response: as JSON, or as the lines that the closure returns.
-    func print(_ response: ConsulResponse, _ lines: (JSONValue) -> [String]) {
-        guard !isJSON, let value = JSONValue.reading(response.body) else {
-            return Terminal.print(response.text.hasSuffix("\n") ? String(response.text.dropLast()) : response.text)
-        }
-
-        for line in lines(value) {
-            Terminal.print(line)
-        }
     }
 }

@@ -5,16 +5,10 @@ import FakeConsulLibC
 
 extension Subcommand {
     static let wireCommands: [Subcommand] = [
-        sim("wire", action: wire),
+        sim("wire") { try inject(.wire(WireRule($0)), $0) },
         sim("fail", action: fail),
         sim("journal", action: journal),
     ]
-
-    private static func wire(_ call: CommandCall) throws {
-        var rule = try WireRule(json: Array(try call.requiredArgument("a rule in JSON").utf8))
-        rule.includesInFlight = rule.includesInFlight || call.isOn("in-flight")
-        try inject(.wire(rule), call)
-    }
 
     private static func fail(_ call: CommandCall) throws {
         if call.arguments.isEmpty, call.values["for"] == nil {
@@ -64,12 +58,12 @@ extension Subcommand {
         let result = JSONValue.reading(response.body) ?? .null
         let reason = result.text("reason")
         guard result.text("verdict") != "passed" else {
-            return Terminal.print(call.isJSON ? response.text : "PASS: " + reason)
+            return call.isJSON ? Terminal.print(response.text) : Terminal.printReport("PASS: " + reason)
         }
 
         let verdict: Verdict = result.text("verdict") == "inconclusive" ? .inconclusive(reason) : .failed(reason)
         let lines = [verdict.description] + result.list("violations").map(entry)
-        Terminal.print(call.isJSON ? response.text : lines.joined(separator: "\n"))
+        call.isJSON ? Terminal.print(response.text) : Terminal.printReport(lines.joined(separator: "\n"))
 
         let status = verdict.exitStatus(allowingInconclusive: call.allowsInconclusive)
         if status != 0 {

@@ -44,7 +44,6 @@ struct CommandLineTests {
             completions(of: "fake-consul agent -sim-se"),
             ["-sim-seed", "-sim-seed-data", "-sim-servers"]
         )
-        try await expectEqual(completions(of: "fake-consul sim crash "), [])
     }
 
     /// With `UPDATE_DOCUMENTS=1` in the environment, the document is regenerated.

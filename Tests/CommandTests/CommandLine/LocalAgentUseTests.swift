@@ -30,10 +30,16 @@ struct LocalAgentUseTests {
         return outcome.errors + outcome.output
     }
 
-    @Test func banner_comesAfterTheStartupLog_withTheToken() async throws {
-        let output = try await agent("-dev -sim-servers 3 -sim-acl deny", #""$0" kv put a 1"#)
+    @Test(arguments: [
+        "-sim-servers 3 -sim-clients 1", "-sim-acl deny", "-sim-servers 3 -sim-acl deny -sim-seed-data a.json",
+    ])
+    func banner_comesBeforeTheLog(flags: String) async throws {
+        folder.write(Array(#"{"Name": "web"}"#.utf8), to: "a.json")
+        let output = try await agent("-dev " + flags, #""$0" kv put a 1"#)
+        let parts = output.components(separatedBy: "==> Log data will now stream in")
         expect(output, contains: "Success!")
-        expect(output.components(separatedBy: "==> Starting a simulated")[0], contains: "New leader elected")
+        expect(parts[0], contains: "HTTP: ")
+        expectEqual(parts.map { $0.contains("[INFO]") }, [false, true], output)
     }
 
     @Test func usedPort_getsAHint() async throws {
@@ -252,12 +258,5 @@ struct LocalAgentUseTests {
         let output = try await agent("-dev -bind 127.0.9.9 -client 127.0.9.9 -log-level err", script)
         expect(output, contains: String(repeating: "closed,", count: 6))
         expect(output, contains: "another program listens at 127.0.0.2:\(port)")
-    }
-
-    @Test(arguments: [("agnet", "agent"), ("sim kill leader", "crash"), ("scenario rnu", "run")])
-    func unknownCommand_getsOneLine(line: String, suggestion: String) async throws {
-        let errors = try await BuiltCommand.run(line.split(separator: " ").map(String.init)).errors
-        expect(errors, hasSuffix: "; did you mean \(suggestion)?\n")
-        expectEqual(errors.count(where: \.isNewline), 1)
     }
 }

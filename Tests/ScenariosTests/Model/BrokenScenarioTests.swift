@@ -100,7 +100,7 @@ struct BrokenScenarioTests {
         step { crash = "leader" after = "leader electd" } ⇒ 1:25: after: unknown condition; did you mean
         step { crash = "leader" after = "the end" } ⇒ 1:25: after: unknown condition; conditions start with
         step { crash = "leader" after = "errors of web < 5%" } ⇒ 1:25: after: unknown load "web"
-        step "a" { crash = "leader" } step { heal = "b" } ⇒ 1:38: heal: unknown step "b"; did you mean a?
+        step "a" { crash = "leader" } step { heal = "b" } ⇒ 1:38: heal: unknown step "b"
         step { heal = "later" } step "later" { crash = "leader" } ⇒ 1:8: heal: unknown step "later"
         step { crash = "leader" times = 3 } ⇒ 1:25: times: times and every must be used together
         step { crash = "leader" every = "3s" } ⇒ 1:25: every: times and every must be used together

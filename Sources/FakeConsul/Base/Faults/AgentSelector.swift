@@ -113,7 +113,7 @@ public struct AgentSelector: Hashable, Sendable {
     private static let holderPrefix = "holder:"
     private static let metaPrefix = "meta:"
 
-    static let keywords: [(word: String, role: Role)] = [
+    package static let keywords: [(word: String, role: Role)] = [
         ("leader", .leader),
         ("followers", .followers),
         ("follower", .follower),

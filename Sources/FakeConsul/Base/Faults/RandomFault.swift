@@ -162,6 +162,8 @@ extension RandomFault {
     fileprivate static let maxKinds = 1_000
     private static let named = defaults + [variation(.noPort)]
     private static let byName = Dictionary(uniqueKeysWithValues: named.map { ($0.json.text, $0) })
+    /// The names of the kinds and of their groups.
+    package static let names: [String] = ["defaults", "data_loss", "variations"] + named.map { $0.json.text }
 
     /// The name, or the JSON of a specific fault.
     var name: String {
@@ -211,7 +213,6 @@ extension RandomFault {
             return [.fault(.fail(failure))]
         }
 
-        let names = ["defaults", "data_loss", "variations"] + named.map { $0.json.text }
         let hint = SpellingSuggestion.hint(for: name, among: names + FailureMode.all.map { $0.name })
         let list = "; use \(names.joined(separator: ", ")) or the name of a failure"
         throw FakeConsulError("unknown kind \(GoQuote.quote(name))\(hint ?? list)", field: path)

@@ -16,9 +16,53 @@ package enum SpellingSuggestion {
         return best?.word
     }
 
-    /// Returns a suffix for an error message, such as `; did you mean web?`, or nil if no candidate is close.
+    /// Returns a suffix for an error message, such as `; did you mean web?`, or nil if the word is no misspelling.
     package static func hint(for word: String, among candidates: [String]) -> String? {
-        (compoundMatch(word, among: candidates) ?? closest(word, among: candidates)).map { "; did you mean \($0)?" }
+        hint(naming: corrections(of: word, among: candidates))
+    }
+
+    /// Returns such a suffix with all the corrections, or nil if there are none or too many to be of help.
+    package static func hint(naming corrections: [String]) -> String? {
+        guard let last = corrections.last, corrections.count <= 3 else { return nil }
+
+        let others = corrections.dropLast().joined(separator: ", ")
+        return "; did you mean \(others.isEmpty ? last : others + " or " + last)?"
+    }
+
+    /// Returns the candidates of which the word is the likeliest misspelling. This is stricter than `closest`, because
+    /// a wrong suggestion is worse than none.
+    package static func corrections(of word: String, among candidates: [String]) -> [String] {
+        guard !candidates.contains(word) else { return [] }
+
+        let letters = Array(word.lowercased().utf8.prefix(64))
+        var best: [String] = []
+        var least = Int.max
+        for candidate in candidates {
+            guard let count = typos(letters, Array(candidate.lowercased().utf8)), count <= least else { continue }
+
+            if count < least {
+                best = []
+                least = count
+            }
+            if !best.contains(candidate) {
+                best.append(candidate)
+            }
+        }
+
+        return compoundMatch(word, among: candidates).map { [$0] } ?? best
+    }
+
+    /// Returns the number of typos that turn one word into the other, or nil if they are different words.
+    private static func typos(_ a: [UInt8], _ b: [UInt8]) -> Int? {
+        let length = min(a.count, b.count)
+        let allowed = max(1, length / 4)
+        guard length > 0, abs(a.count - b.count) <= allowed else { return nil }
+
+        let count = distance(a, b)
+        // Another letter makes a short word another word, as in show and slow. So does a prefix, as in deregister.
+        let isOtherShortWord = length <= 4 && a.count == b.count && a.sorted() != b.sorted()
+        let hasOtherStart = count > 1 && a[0] != b[0]
+        return count > allowed || isOtherShortWord || hasOtherStart ? nil : count
     }
 
     /// Returns the only candidate whose first or last component is the word: `transfer_leadership` for `transfer`.

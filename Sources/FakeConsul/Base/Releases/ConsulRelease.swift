@@ -43,9 +43,12 @@ public struct ConsulRelease: Sendable, Hashable, Comparable, LosslessStringConve
     /// The environment variable that selects the release for agents and commands.
     package static let environmentVariable = "CONSUL_SIM_CONSUL_VERSION"
 
+    /// The supported minor releases, such as `1.22`.
+    package static let minorNames: [String] = minors.map { "\($0.major).\($0.minor)" }
+
     /// A description of the accepted versions, for error messages.
     package static let expectedFormat =
-        "one of \(minors.map { "\($0.major).\($0.minor)" }.joined(separator: ", ")), or a patch release such as 1.22.0"
+        "one of \(minorNames.joined(separator: ", ")), or a patch release such as 1.22.0"
 
     /// Parses `1.22` or `1.22.0`. Returns nil for an unknown minor release.
     public init?(_ text: String) {

@@ -32,7 +32,8 @@ struct StrictObjectTests {
 
         let null = try object.text("null")
         expectNil(null)
-        #expect(throws: FakeConsulError("unknown field; did you mean a?", field: "o")) { try object.finish() }
+        let error = #expect(throws: FakeConsulError.self) { try object.finish() }
+        expect(error?.description ?? "", hasPrefix: "o: unknown field; valid fields are a, ")
 
         let found = try object.object("o")
         var inner = try require(found)
