@@ -19,6 +19,8 @@
     EACH(exam_html, "exam.html") \
     EACH(format_js, "format.js") \
     EACH(frame_html, "frame.html") \
+    EACH(go_js, "go.js") \
+    EACH(health_js, "health.js") \
     EACH(index_html, "index.html") \
     EACH(instances_js, "instances.js") \
     EACH(keys_js, "keys.js") \
@@ -27,7 +29,9 @@
     EACH(openapi_json, "openapi.json") \
     EACH(main_css, "main.css") \
     EACH(main_js, "main.js") \
+    EACH(overview_js, "overview.js") \
     EACH(parts_js, "parts.js") \
+    EACH(python_js, "python.js") \
     EACH(diagram_css, "diagram.css") \
     EACH(diagram_js, "diagram.js") \
     EACH(report_html, "report.html") \

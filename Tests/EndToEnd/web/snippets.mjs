@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: MIT
-// The web UI offers each fault as a snippet: a command, an HTTP request, Swift code or a scenario
-// step. The first three must match docs/reference/faults.md, and all steps must be valid.
+// The web UI offers each action as snippets. The command, the HTTP request and the Swift code of a
+// fault must match docs/reference/faults.md, and all scenario steps must be valid. The other
+// snippets run, and must have the same effect as the web UI's own request.
 //
 // usage: node snippets.mjs BINARY
+// Needs python3, and go on the PATH.
 import { spawnSync } from "node:child_process";
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
+import { startGo, startPython } from "./snippet_fixtures.mjs";
 
 const root = fileURLToPath(new URL("../../..", import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), "snippets-"));
@@ -19,7 +22,8 @@ writeFileSync(join(folder, "package.json"), '{"type":"module"}');
 globalThis.location = { host: "127.0.0.1:8400" };
 globalThis.sessionStorage = { getItem: () => null };
 
-const { snippetsForFault } = await import(join(folder, "snippets.js"));
+const { snippetsForFault, snippetsForInstance } = await import(join(folder, "snippets.js"));
+const { requestFor } = await import(join(folder, "health.js"));
 
 // Returns the table rows in a section of docs/reference/faults.md. Each cell is a list of its code spans.
 const text = readFileSync(join(root, "docs/reference/faults.md"), "utf8");
@@ -54,7 +58,7 @@ for (const [[command], [json], [swift]] of faults) {
     Command: `fake-consul sim ${command}`,
     HTTP: `curl -d '${json}' http://127.0.0.1:8400/sim/v1/faults`,
     // Wire rules have no Swift snippet.
-    Swift: JSON.parse(json).rule ? undefined : `consul.inject(${swift})`,
+    Swift: JSON.parse(json).rule ? undefined : `try await consul.inject(${swift})`,
   };
 
   for (const form in expected) {
@@ -72,7 +76,7 @@ const failureModes = readFileSync(
 for (const name of failures) {
   const [, member] = failureModes.match(`let (\\w+) = known\\("${name}"\\)`);
   const { Swift } = snippetsForFault({ kind: "fail", name });
-  if (Swift !== `consul.inject(.fail(.${member}))`) {
+  if (Swift !== `try await consul.inject(.fail(.${member}))`) {
     fail(`Swift is\n  ${Swift}\nbut the failure mode is .${member}`);
   }
 }
@@ -111,8 +115,100 @@ if (validation.status !== 0) {
   fail(`some steps are invalid\n${reasons}`);
 }
 
+const wire = (rule) => ({ kind: "wire", rule });
+const oddID = `a/b "c" $d's\\é`;
+const injections = [
+  ...faults.map(([, [json]]) => JSON.parse(json)),
+  ...actions.map((json) => wire({ action: JSON.parse(json) })),
+  wire({ action: { delay: { from: "1s", to: "3s" } }, probability: "1/10" }),
+  wire({ action: { delay: { mean: "1s", deviation: "200ms" } } }),
+  wire({ action: { invalidate_token: { as: "empty_list" } }, includes_in_flight: true }),
+  wire({ match: { path: "/v1/kv/*" }, action: "reset", count: 2, after: 1 }),
+  wire({ match: { path: "/v1/kv/*" }, action: { respond: { status: 500, body: oddID } } }),
+  wire({ match: { path: "/v1/kv/*" }, action: { delay: { fixed: "1m" } } }),
+  wire({ match: { method: "PUT", query: { cas: true } }, action: "hang" }),
+  { kind: "fail", name: "session-gone", agent: "c1", for: "1m30s" },
+  { kind: "lose", selector: "s1", to: "s2", ratio: "1/10", for: "1h" },
+  { kind: "slow", selector: "s1", latency: "1.1s", jitter: "5ms" },
+  { kind: "slow", selector: "s1", jitter: "5ms" },
+  { kind: "lag", selector: "followers", entries: 3 },
+  { kind: "random_faults", without: ["crash"], seed: String(2n ** 64n - 1n), for: "1m" },
+];
+const changes = [
+  { id: "web-2", status: "critical" },
+  { id: "web-2" },
+  { id: oddID, status: "warning", node: "c2", datacenter: "dc1" },
+  { id: oddID, node: "c2", datacenter: "dc1" },
+];
+
+const runs = [
+  ...injections.map((fault) => ({
+    request: ["POST", "faults", fault],
+    snippets: () => snippetsForFault(fault),
+    setup: fault.kind === "resume" ? [["POST", "faults", { ...fault, kind: "pause" }]] : [],
+  })),
+  ...changes.map((change) => ({
+    request: requestFor(change),
+    snippets: () => snippetsForInstance(change),
+    setup: ["c1", "c2"].map((agent) => ["POST", "services", { name: "db", id: oddID, agent }]),
+    checksShell: true,
+  })),
+];
+
+async function send(method, path, body) {
+  const url = `http://${location.host}/sim/v1/${path}`;
+  const response = await fetch(url, { method, body: JSON.stringify(body) });
+  if (!response.ok) {
+    throw new Error(`${method} ${path} ${JSON.stringify(body)}: ${await response.text()}`);
+  }
+  return response.json();
+}
+
+// Performs an action in a fresh simulation. Returns its faults and instances, without times and addresses.
+async function effectOf(setup, action) {
+  await send("POST", "reset");
+  for (const request of setup) {
+    await send(...request);
+  }
+  await action();
+
+  const past = (await send("GET", "history")).faults.map(({ summary }) => summary);
+  const state = [past, await send("GET", "faults"), (await send("GET", "catalog")).instances];
+  const varying = ["since", "until", "host", "reason"];
+  return JSON.stringify(state, (name, value) => (varying.includes(name) ? undefined : value));
+}
+
+const binary = resolve(process.argv[2]);
+const runInShell = (line) =>
+  spawnSync("sh", ["-c", line.replace(/^fake-consul/, '"$0"'), binary], { stdio: "ignore" });
+
+for (const [language, start] of Object.entries({ Python: startPython, Go: startGo })) {
+  const code = runs.map(({ snippets }) => snippets()[language]);
+  const fixture = await start({ root, folder, binary }, code);
+  location.host = fixture.address;
+  try {
+    for (const [index, run] of runs.entries()) {
+      const ways = { [language]: () => fixture.run(index) };
+      for (const form of run.checksShell && language === "Python" ? ["Command", "HTTP"] : []) {
+        ways[form] = () => runInShell(run.snippets()[form]);
+      }
+
+      run.expected ??= await effectOf(run.setup, () => send(...run.request));
+      for (const [form, action] of Object.entries(ways)) {
+        const effect = await effectOf(run.setup, action);
+        if (effect !== run.expected) {
+          fail(`${run.snippets()[form]} has the effect\n  ${effect}\nand not\n  ${run.expected}`);
+        }
+      }
+    }
+  } finally {
+    await fixture.stop();
+  }
+}
+
 if (!process.exitCode) {
   console.log(
-    `snippets: ${faults.length} faults match docs/reference/faults.md, and ${steps.length} steps are valid`,
+    `snippets: ${faults.length} faults match docs/reference/faults.md, ${steps.length} steps are valid, ` +
+      `and ${runs.length} actions run in Python and Go`,
   );
 }

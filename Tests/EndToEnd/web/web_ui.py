@@ -3,8 +3,8 @@
 
 usage: web_ui.py BINARY
 
-Injects and heals faults, edits a key, plays back a scenario and a recording, and displays hostile
-names. Exits with status 1 if the web UI shows something wrong or the browser reports an error.
+Injects and heals faults, changes instances, edits a key, plays back a scenario and a recording, and
+displays hostile names. Exits with status 1 if the web UI shows something wrong or the browser reports an error.
 Skipped without Chromium and chromedriver.
 """
 
@@ -48,6 +48,8 @@ return [...document.querySelectorAll("#cluster .node")]
   .filter(node => node.querySelector("text").getBBox().width > node.children[1].getBBox().width)
   .map(node => node.ariaLabel);
 """
+
+READ_TEXTS = "return [...document.querySelectorAll(arguments[0])].map(item => item.textContent)"
 
 
 def check(description, condition, *details):
@@ -416,6 +418,69 @@ def undo_random_fault(browser, cluster):
     cluster.sim("heal")
 
 
+def write_services(folder):
+    """Writes seed data with 250 services, one of which has 250 instances, and returns its path."""
+    services = [{"name": "app-%d" % number} for number in range(1, 250)]
+    services += [{"name": "web", "id": "web-%d" % number} for number in range(1, 251)]
+    services[-1]["check"] = {"ttl": "24h"}
+    path = os.path.join(folder, "services.json")
+    pathlib.Path(path).write_text(json.dumps({"services": services}))
+    return path
+
+
+def wait_for_rows(browser, selector, *texts):
+    """Waits until the first elements have these texts."""
+    browser.wait(
+        "%s to begin with %s" % (selector, texts),
+        lambda: tuple(browser.run(READ_TEXTS, selector)[: len(texts)]) == texts,
+    )
+
+
+def find_failing_service(browser, cluster):
+    """The start page needs no ACL token, and shows a failing service without scrolling."""
+    browser.open("http://%s/" % cluster.sim_addr)
+    browser.find(".service-overview", "250 services", "498 of 499 passing, 1 critical")
+    browser.find(".status li.bad", "web has failing instances")
+    wait_for_rows(browser, ".tiles b", "web", "app-1", "app-2")
+    bottom = browser.run("return document.querySelector('.tiles').getBoundingClientRect().bottom")
+    check("the services are in the window", bottom <= browser.run("return innerHeight"), bottom)
+
+    browser.type("app-249", ".service-overview input")
+    wait_for_rows(browser, ".tiles b", "app-249")
+    browser.open("http://%s/?again" % cluster.sim_addr)
+
+
+def change_instances(browser, cluster):
+    rows = ".service-overview tbody th"
+    browser.click(".tiles button", "web: ")
+    wait_for_rows(browser, rows, "✗ 1 critical instance", "web-250", "✓ 249 passing instances")
+
+    browser.click(".health-buttons button", "Pass web-250 ")
+    wait_for_rows(browser, rows, "✓ 250 passing instances")
+    browser.find(".snippets code", "sim health web-250 passing")
+    browser.type("Python", ".snippets select")
+    browser.click(".health-buttons button", "Fail web-10 ")
+    wait_for_rows(browser, rows, "✗ 1 critical instance", "web-10")
+    browser.find(".snippets code", 'consul_cluster.set_health("web-10", "critical")')
+    check("Consul agrees", "critical" in cluster.sim("health", "web-10"))
+
+    browser.click(".health-buttons button", "Remove web-10 ")
+    browser.click("dialog button", "Deregister")
+    wait_for_rows(browser, rows, "✓ 249 passing instances")
+
+    cluster.sim("health", "app-200", "warning")
+    wait_for_rows(browser, ".tiles b", "app-200", "app-1")
+
+
+def change_instance_in_catalog(browser, cluster):
+    browser.open("http://%s/#catalog/services/web" % cluster.sim_addr)
+    browser.click("#catalog .health-buttons button", "Warn web-3 ")
+    wait_for_rows(browser, "#catalog tbody th", "! 1 warning instance", "web-3")
+    browser.click("#catalog .health-buttons button", "Auto web-3 ")
+    browser.wait("no warning", lambda: "warning" not in cluster.sim("health", "web-3"))
+    browser.click("a", "Cluster")
+
+
 def show_host_names(browser, cluster):
     browser.devtools("Page.addScriptToEvaluateOnNewDocument", source=USE_HOST_NAMES)
     browser.open("http://%s/?hosts" % cluster.sim_addr)
@@ -454,6 +519,7 @@ with tempfile.TemporaryDirectory() as folder, Browser() as browser:
         kill_instance(browser, cluster)
         check_failed_calls_come_first(browser)
         select_past_time(browser)
+        change_instance_in_catalog(browser, cluster)
         use_fault_form(browser, cluster)
         undo_one_at_a_time(browser, cluster)
         edit_key(browser, cluster)
@@ -480,6 +546,13 @@ with tempfile.TemporaryDirectory() as folder, Browser() as browser:
     default_token = 'acl { tokens { default = "00000000-0000-4000-8000-00000000c0de" } }'
     with Cluster(sys.argv[1], "-dev", "-sim-acl", "deny", "-hcl", default_token) as guarded:
         show_secret(browser, guarded)
+        check_console(browser)
+        browser.open("about:blank")
+
+    flags = ["-sim-acl", "deny", "-sim-seed-data", write_services(folder)]
+    with Cluster(sys.argv[1], "-dev", *flags) as seeded:
+        find_failing_service(browser, seeded)
+        change_instances(browser, seeded)
         check_console(browser)
         browser.open("about:blank")
 

@@ -128,6 +128,8 @@ export function showCatalog(
       route,
       responses,
       address,
+      // Only the simulation's own address has the control API.
+      hasControl: base !== "",
     });
 
     writeHeading(view);

@@ -171,6 +171,7 @@ function formChoices(failures) {
 // faults.
 export class Controls {
   #signature = null;
+  #language = "Command";
 
   constructor(parent) {
     const activeSection = add(parent, "section");
@@ -243,11 +244,11 @@ export class Controls {
       }
     }
 
-    this.#showSnippets(first);
+    this.showSnippets(first);
   }
 
   // Shows the last action as snippets that the user can copy.
-  #showSnippets(snippets) {
+  showSnippets(snippets) {
     this.snippets.replaceChildren();
     this.snippets.hidden = false;
 
@@ -256,6 +257,9 @@ export class Controls {
     for (const name in snippets) {
       add(form, "option", {}, name);
     }
+
+    // The user's choice also applies to later actions.
+    form.value = this.#language in snippets ? this.#language : "Command";
 
     const copy = button(this.snippets, "Copy", () => {
       // The clipboard API would need HTTPS.
@@ -272,7 +276,10 @@ export class Controls {
       copy.textContent = "Copy";
     };
 
-    form.onchange = show;
+    form.onchange = () => {
+      this.#language = form.value;
+      show();
+    };
     show();
   }
 

@@ -15,6 +15,15 @@ export function time(seconds, digits = seconds < 1 ? 3 : 2) {
   );
 }
 
+const nanoseconds = { h: 3600e9, m: 60e9, s: 1e9, ms: 1e6, us: 1e3, µs: 1e3, ns: 1 };
+
+// Parses a duration in Go's format, such as 1m2.5s.
+export function nanosecondsOf(text) {
+  const parts = [...text.matchAll(/([\d.]+)(h|ms|m|s|us|µs|ns)/g)];
+  const all = parts.reduce((sum, [, number, unit]) => sum + number * nanoseconds[unit], 0);
+  return Math.round(text[0] === "-" ? -all : all);
+}
+
 const english = new Intl.NumberFormat("en");
 export const number = (value) => english.format(value);
 export const count = (value, noun) => `${number(value)} ${noun}${value === 1 ? "" : "s"}`;

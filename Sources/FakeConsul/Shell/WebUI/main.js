@@ -2,11 +2,13 @@ import { showAgents } from "./agents.js";
 import { Clock } from "./clock.js";
 import { Controls } from "./controls.js";
 import { $, add } from "./dom.js";
+import { ServiceOverview } from "./overview.js";
 import { addForm, button, field, put } from "./parts.js";
 import { showRequests } from "./requests.js";
 import { Run } from "./run.js";
 import { showRuns } from "./runs.js";
 import { watch } from "./simulation.js";
+import { snippetsForInstance } from "./snippets.js";
 import { showSummary } from "./summary.js";
 import { Viewer } from "./viewer.js";
 
@@ -23,6 +25,21 @@ const viewer = new Viewer($("cluster"), {
 });
 
 const controls = new Controls(add(viewer.columns, "div", { class: "controls" }));
+const servicesSection = add($("cluster"), "section", {
+  class: "catalog service-overview",
+  hidden: "",
+  "aria-label": "Services",
+});
+viewer.columns.after(servicesSection);
+
+const services = new ServiceOverview(servicesSection, {
+  onupdate: () => {
+    viewer.otherLines = services.statusLines;
+    open();
+  },
+  onchange: (change) => controls.showSnippets(snippetsForInstance(change)),
+});
+
 const drawer = add($("cluster"), "section", {
   class: "drawer",
   hidden: "",
@@ -118,3 +135,4 @@ addEventListener("hashchange", open);
 open();
 viewer.diagram.follow(120);
 watch(show, showError);
+services.watch();

@@ -1,24 +1,14 @@
 import { describeAction } from "./access.js";
 import { add, clean } from "./dom.js";
+import { addHealthButtons, failingFirst, headingOf, marks, summaryOf, worstOf } from "./health.js";
 import { put, putLines } from "./parts.js";
 
-const marks = { passing: "✓", warning: "!", critical: "✗" };
-const worstOf = (checks) =>
-  ["critical", "warning"].find((status) => checks.some((check) => check.Status === status)) ??
-  "passing";
+const statusOf = (instance) => worstOf(instance.Checks.map((check) => check.Status));
 
-// Adds a summary such as "2 of 3 passing, 1 critical".
 function putHealth(parent, states) {
-  const count = (state) => states.filter((item) => item === state).length;
-  const bad = ["critical", "warning"].filter(count);
-  const worst = bad[0] ?? "passing";
-  const parts = [
-    `${count("passing")} of ${states.length} passing`,
-    ...bad.map((state) => `${count(state)} ${state}`),
-  ];
-
+  const worst = worstOf(states);
   if (states.length) {
-    add(parent, "span", { class: worst }, `${marks[worst]} ${parts.join(", ")}`);
+    add(parent, "span", { class: worst }, `${marks[worst]} ${summaryOf(states)}`);
   }
 }
 
@@ -67,8 +57,9 @@ function summarize(nodes) {
       name,
       kind: all[0].Service.Kind ?? "",
       tags: [...new Set(all.flatMap((instance) => instance.Service.Tags ?? []))],
-      states: all.map((instance) => worstOf(instance.Checks)),
-    }));
+      states: all.map(statusOf),
+    }))
+    .map((service) => ({ ...service, status: worstOf(service.states) }));
 }
 
 export function showServices(view) {
@@ -82,7 +73,7 @@ export function showServices(view) {
   });
 
   view.command("consul catalog services", "-tags");
-  view.watch("/v1/internal/ui/nodes", (nodes) => show(summarize(nodes)));
+  view.watch("/v1/internal/ui/nodes", (nodes) => show(failingFirst(summarize(nodes))));
 }
 
 export function showNodes(view) {
@@ -121,24 +112,34 @@ export function showNodes(view) {
   });
 }
 
-// Adds a table of instances. Its first column links to nodes or services, depending on `kind`.
+// Adds a table of instances, grouped by their health. Its second column links to nodes or services,
+// depending on `kind`.
 function addInstances(view, kind) {
-  const first = ({ Node, Service }, cell) => {
-    const name = kind === "nodes" ? Node.Node : Service.Service;
-    view.link(cell, name, kind, name);
-    put(cell, "span", Service.ID === name ? "" : Service.ID, { class: "muted" });
-  };
-
-  return view.addTable("instances", ({ Node, Service }) => `${Node.Node}/${Service.ID}`, {
-    [kind === "nodes" ? "Node" : "Service"]: first,
+  const columns = {
+    Instance: ({ Service }) => Service.ID,
+    [kind === "nodes" ? "Node" : "Service"]: ({ Node, Service }, cell) => {
+      const name = kind === "nodes" ? Node.Node : Service.Service;
+      view.link(cell, name, kind, name);
+    },
     Address: ({ Node, Service }) =>
       (Service.Address || Node.Address) + (Service.Port ? `:${Service.Port}` : ""),
     "Tags and metadata": ({ Service }, cell) => {
       putTags(cell, Service.Tags);
       putMeta(cell, Service.Meta);
     },
-    Checks: (instance, cell) => putChecks(cell, instance.Checks),
-  });
+    Checks: ({ Node, Service, Checks }, cell) => {
+      putChecks(cell, Checks);
+      if (view.hasControl && Service.ID !== "consul") {
+        const datacenter = Node.Datacenter || view.route.datacenter;
+        addHealthButtons(cell, view.content, { id: Service.ID, node: Node.Node, datacenter });
+      }
+    },
+  };
+
+  const keyOf = ({ Node, Service }) => `${Node.Node}/${Service.ID}`;
+  const show = view.addTable("instances", keyOf, columns, headingOf);
+  return (instances) =>
+    show(failingFirst(instances.map((instance) => ({ ...instance, status: statusOf(instance) }))));
 }
 
 export function showService(view) {
@@ -151,10 +152,7 @@ export function showService(view) {
   view.command("consul catalog nodes", `-service=${view.name}`);
   view.watch(`/v1/health/service/${encodeURIComponent(view.name)}`, (instances) => {
     summary.replaceChildren();
-    putHealth(
-      summary,
-      instances.map((instance) => worstOf(instance.Checks)),
-    );
+    putHealth(summary, instances.map(statusOf));
     show(instances);
   });
 

@@ -1,8 +1,11 @@
 import { addressFlag, quote } from "./format.js";
+import { goForFault, goForInstance } from "./go.js";
+import { requestFor } from "./health.js";
+import { pythonForFault, pythonForInstance } from "./python.js";
 import { headers } from "./simulation.js";
-import { duration, swift } from "./swift.js";
+import { duration, swift, swiftForInstance } from "./swift.js";
 
-// Formats an action of the web UI as a command, an HTTP request, Swift code or a scenario step.
+// Formats an action of the web UI as a command, an HTTP request, code or a scenario step.
 
 // Returns the arguments of `fake-consul sim` for a fault.
 export function command({ kind, selector, name, action, rule, kinds = [], groups = [], ...fault }) {
@@ -64,17 +67,40 @@ const sim = (args) =>
 
 // The token itself stays out of the user's shell history.
 const tokenHeader = () => (headers()["X-Sim-Token"] ? '-H "X-Sim-Token: $CONSUL_SIM_TOKEN" ' : "");
-const request = (body) =>
-  `curl ${tokenHeader()}-d ${quote(JSON.stringify(body))} http://${location.host}/sim/v1/faults`;
+
+function request(method, path, body) {
+  const words = [
+    ...(method === "POST" ? [] : ["-X", method]),
+    ...(body ? ["-d", JSON.stringify(body)] : []),
+    `http://${location.host}/sim/v1/${path}`,
+  ];
+  return `curl ${tokenHeader()}${words.map(quote).join(" ")}`;
+}
 
 export function snippetsForFault(injection) {
   const { for: lifetime, ...fault } = injection;
   const lifetimeArgument = lifetime ? `, for: ${duration(lifetime)}` : "";
   return {
     Command: sim(command(injection)),
-    HTTP: request(injection),
+    HTTP: request("POST", "faults", injection),
     // swift.js doesn't know the actions of wire rules.
-    ...(fault.rule ? {} : { Swift: `consul.inject(${swift(fault)}${lifetimeArgument})` }),
+    ...(fault.rule ? {} : { Swift: `try await consul.inject(${swift(fault)}${lifetimeArgument})` }),
+    Python: pythonForFault(injection),
+    Go: goForFault(injection),
     Scenario: step(injection),
+  };
+}
+
+// `change` has an instance's ID, its new status unless it is removed, and optionally its place.
+export function snippetsForInstance(change) {
+  const { id, status, ...place } = change;
+  const flags = Object.entries(place).map(([name, value]) => `-${name}=${value}`);
+  const words = status ? ["health", id, status] : ["deregister", id];
+  return {
+    Command: sim([...words, ...flags].map(quote).join(" ")),
+    HTTP: request(...requestFor(change)),
+    Swift: swiftForInstance(change),
+    Python: pythonForInstance(change),
+    Go: goForInstance(change),
   };
 }

@@ -43,7 +43,7 @@ export const linksAt = (run, at) => run.links.findLast(([since]) => since <= at)
 export const faultsAt = (run, at) =>
   run.faults.filter(({ from, to }) => from <= at && (to === null || to > at));
 
-const list = (names) =>
+export const listOfNames = (names) =>
   new Intl.ListFormat("en").format(
     (names.length > 4 ? [...names.slice(0, 3), `${number(names.length - 3)} others`] : names).map(
       shortName,
@@ -54,7 +54,7 @@ export function nameOfFault({ what, agents, detail }) {
   const [name, preposition] = isPlanned({ what })
     ? [operations[what], "of"]
     : [what === "wire" ? "wire rule" : what.replaceAll("_", " "), "on"];
-  return [name, agents.length && `${preposition} ${list(agents)}`, detail && `(${detail})`]
+  return [name, agents.length && `${preposition} ${listOfNames(agents)}`, detail && `(${detail})`]
     .filter(Boolean)
     .join(" ");
 }
@@ -63,7 +63,7 @@ export function nameOfFault({ what, agents, detail }) {
 // `text` is stable.
 const bad = (names, singular, plural, more = "") => ({
   kind: "bad",
-  text: `${list(names)} ${names.length > 1 ? plural : singular}`,
+  text: `${listOfNames(names)} ${names.length > 1 ? plural : singular}`,
   more,
 });
 
@@ -162,7 +162,7 @@ function upgrades(run, at) {
     ...(releases.length > 1 ? releases : []).map(([release, agents]) => ({
       kind: "info",
       text: `Consul ${release}`,
-      more: `on ${list(namesOf(agents))}`,
+      more: `on ${listOfNames(namesOf(agents))}`,
     })),
   ];
 }

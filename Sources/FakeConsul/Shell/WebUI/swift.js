@@ -1,3 +1,5 @@
+import { nanosecondsOf } from "./format.js";
+
 // Formats faults as Swift code, such as .slow(.leader, latency: .milliseconds(200)).
 
 export const roles = [
@@ -13,7 +15,6 @@ export const roles = [
 ];
 
 const dnsFailureModes = { servfail: "serverFailure", nxdomain: "nameError" };
-const nanoseconds = { h: 3600e9, m: 60e9, s: 1e9, ms: 1e6, us: 1e3, µs: 1e3, ns: 1 };
 
 const stringLiteral = (value) => JSON.stringify(value);
 const list = (values) => `[${values.join(", ")}]`;
@@ -41,8 +42,7 @@ function selector(names) {
 }
 
 export function duration(input) {
-  const parts = [...input.matchAll(/([\d.]+)(h|ms|m|s|us|µs|ns)/g)];
-  const all = parts.reduce((sum, [, number, unit]) => sum + number * nanoseconds[unit], 0);
+  const all = nanosecondsOf(input);
   const units = [
     ["seconds", 1e9],
     ["milliseconds", 1e6],
@@ -50,7 +50,7 @@ export function duration(input) {
   ];
 
   const [unit, size] = units.find(([, size]) => all % size === 0);
-  return `.${unit}(${input[0] === "-" ? "-" : ""}${all / size})`;
+  return `.${unit}(${all / size})`;
 }
 
 function ratio(input) {
@@ -244,4 +244,18 @@ export function swift(fault) {
 
   const values = argumentList(customArguments[kind]?.(fault) ?? defaultArguments(fields));
   return `.${camelCase(kind)}(${[names && selector(names), values].filter(Boolean).join(", ")})`;
+}
+
+// Without a status, the instance is removed.
+export function swiftForInstance({ id, status, node, datacenter }) {
+  const place = {
+    node: node && stringLiteral(node),
+    datacenter: datacenter && stringLiteral(datacenter),
+  };
+  if (!status) {
+    return `try await consul.deregister(${argumentList({ instance: stringLiteral(id), ...place })})`;
+  }
+
+  const values = `${stringLiteral(id)}, ${status === "auto" ? "nil" : `.${status}`}`;
+  return `try await consul.setHealth(${argumentList({ "": values, ...place })})`;
 }

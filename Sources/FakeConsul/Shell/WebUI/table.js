@@ -21,6 +21,12 @@ function makeRow(item, columns) {
   return row;
 }
 
+function makeHeading(text, status, width) {
+  const row = document.createElement("tr");
+  add(row, "th", { scope: "rowgroup", colspan: width, class: `group ${status}` }, text);
+  return row;
+}
+
 // Replaces only the cells that differ, to preserve focus and selection in the others.
 function updateRow(row, fresh, isChange) {
   [...fresh.cells].forEach((cell, i) => {
@@ -36,8 +42,9 @@ function updateRow(row, fresh, isChange) {
 }
 
 // Adds a table with a filter. `columns` maps each title to a function that returns an item's text
-// or fills its cell. Returns a function that shows new items and highlights changes.
-export function addTable(parent, { label, keyOf, columns, filter, keepFilter }) {
+// or fills its cell. With `headingOf`, the items are grouped by their status. Returns a function
+// that shows new items and highlights changes.
+export function addTable(parent, { label, keyOf, columns, headingOf, filter, keepFilter }) {
   const section = add(parent, "section", { hidden: "" });
   const tools = add(section, "div", { class: "tools" });
   const search = field(tools, "Filter", { type: "search", value: filter });
@@ -58,13 +65,27 @@ export function addTable(parent, { label, keyOf, columns, filter, keepFilter }) 
     draw();
   });
 
+  function makeRows(matching) {
+    const made = new Map();
+    for (const item of matching.slice(0, limit)) {
+      const { status } = item;
+      if (headingOf && !made.has(status)) {
+        const total = matching.filter((other) => other.status === status).length;
+        made.set(status, makeHeading(headingOf(item, total), status, head.cells.length));
+      }
+      made.set(keyOf(item), makeRow(item, columns));
+    }
+
+    return made;
+  }
+
   function draw(isChange) {
     const words = search.value.toLowerCase().split(/\s+/).filter(Boolean);
     const matching = words.length
       ? items.filter((item) => words.every((word) => searchTextOf(item).includes(word)))
       : items;
     const old = rows;
-    rows = new Map(matching.slice(0, limit).map((item) => [keyOf(item), makeRow(item, columns)]));
+    rows = makeRows(matching);
     for (const [key, row] of old) {
       if (rows.has(key)) {
         continue;

@@ -22,8 +22,10 @@ export function hrefOf({ prefix, kind, name = "", filter = "", datacenter }) {
 export class View {
   failures = new Map();
 
-  constructor(parent, { consul, signal, route, responses, address }) {
-    Object.assign(this, { consul, signal, route, responses, address, name: route.name });
+  constructor(parent, { consul, signal, route, responses, address, hasControl }) {
+    Object.assign(this, { consul, signal, route, responses, address, hasControl });
+    this.name = route.name;
+
     const top = add(parent, "div", { class: "top" });
     this.heading = add(top, "h2", { tabindex: -1 });
     this.state = add(top, "p", { role: "status", class: "state" }, "Connecting");
@@ -39,13 +41,14 @@ export class View {
     location.hash = hrefOf({ ...this.route, kind, name, filter: "" });
   }
 
-  addTable(label, keyOf, columns) {
+  addTable(label, keyOf, columns, headingOf) {
     const keepFilter = (filter) => {
       if (!this.signal.aborted) {
         history.replaceState(null, "", hrefOf({ ...this.route, filter }));
       }
     };
-    return addTable(this.content, { label, keyOf, columns, keepFilter, filter: this.route.filter });
+    const { filter } = this.route;
+    return addTable(this.content, { label, keyOf, columns, headingOf, keepFilter, filter });
   }
 
   // Shows the equivalent command in the footer.

@@ -17,6 +17,8 @@ function fillEvent(element, { from, text }) {
 export class Viewer {
   // The selected agent, or both ends of the selected link.
   selected = [];
+  // Status lines about the present, from outside the run.
+  otherLines = [];
 
   // Calls `ondraw` after each change. For a live run, pass `onselect(time, lane)`, which is called
   // when the user selects a time in the timeline, or null for now.
@@ -65,9 +67,9 @@ export class Viewer {
     setText(this.moment, isLive && !isPast ? "Now" : `At ${time(at, 1)}`);
     this.moment.parentNode.classList.toggle("past", isPast);
     this.backButton.hidden = !isPast;
-    writeList(this.statusLines, statusLines(run, at), (element, line) =>
-      this.#fillStatusLine(element, line),
-    );
+
+    const lines = [...statusLines(run, at), ...(isPast ? [] : this.otherLines)];
+    writeList(this.statusLines, lines, (element, line) => this.#fillStatusLine(element, line));
     writeList(this.events, eventsBefore(run, at, 10), fillEvent);
     this.map.show(run, at, this.selected);
     this.ondraw();
