@@ -81,12 +81,12 @@ let package = Package(
 
         // CONTRIBUTING.md describes the test targets.
         .target(name: "FakeConsulTestSupport", dependencies: ["FakeConsul", "FakeConsulLibC"], path: "Tests/Support"),
-        // It has no tests, but only a test target can use `@testable` in every configuration.
-        .testTarget(
+        // It is no test target, because the build system `swiftbuild` can't import one.
+        .target(
             name: "FakeConsulHarness",
             dependencies: ["FakeConsul", "FakeConsulLibC", "FakeConsulTestSupport"],
             path: "Tests/Harness",
-            swiftSettings: .leanTests
+            swiftSettings: .leanTests + .usingInternals
         ),
         .executableTarget(name: "TracerProbe", path: "Tests/TracerProbe"),
         .tests("FakeConsulTests", using: ["FakeConsulHarness", "FakeConsulSystemClocks", "Scenarios"]),
@@ -135,6 +135,11 @@ extension [SwiftSetting] {
     /// Also omits a pass that walks the whole batch for each file. It keeps the metadata that test discovery needs.
     static var lean: Self {
         leanTests + flags("-Xllvm", "-sil-disable-pass=preserve-always-emit-conformance-metadata")
+    }
+
+    /// Lets a release build of the whole package compile a target that has `@testable` imports.
+    static var usingInternals: Self {
+        flags("-Xfrontend", "-disable-testable-attr-requires-testable-module", in: .release)
     }
 
     static var optimized: Self { lean + flags("-O") }

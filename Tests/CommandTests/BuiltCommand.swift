@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MIT
 
+import FakeConsulTestSupport
 import Foundation
 
 @testable import FakeConsulHarness
@@ -9,16 +10,7 @@ enum BuiltCommand {
     typealias Outcome = TestProcess.Outcome
 
     /// The executable is next to the test bundle.
-    static let path: String = {
-        #if canImport(ObjectiveC)
-        let bundle = Bundle.allBundles.first { $0.bundlePath.hasSuffix(".xctest") }?.bundleURL
-        #else
-        // On Linux, the tests are the running program, and `Bundle.allBundles` crashes with Swift 6.2.3.
-        let bundle: URL? = nil
-        #endif
-        let folder = bundle ?? URL(fileURLWithPath: CommandLine.arguments[0])
-        return folder.deletingLastPathComponent().appendingPathComponent("fake-consul").path
-    }()
+    static let path: String = URL(fileURLWithPath: TestProgram.current.productsFolder + "/fake-consul").path
 
     /// Runs the command to completion. The parameters are those of `TestProcess`.
     static func run(

@@ -201,7 +201,6 @@ public class FileHandle: NSObject, @unchecked Sendable {
 
 public class Bundle: NSObject, @unchecked Sendable {
     public class var main: Bundle {}
-    public class var allBundles: [Bundle] {}
     public var bundlePath: String {}
     public var bundleURL: URL {}
 }

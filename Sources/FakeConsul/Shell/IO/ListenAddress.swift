@@ -50,8 +50,10 @@ package enum ListenAddress: Sendable {
     }
 
     /// Raises the soft limit of open files as far towards a number as the system allows, and returns it.
+    ///
+    /// Each blocking query needs a descriptor, and macOS allows only 256 by default. Go raises Consul's limit too.
     @discardableResult
-    static func raiseOpenFileLimit(to count: Int) -> Int {
+    static func raiseOpenFileLimit(to count: Int = 1 << 16) -> Int {
         var limit = rlimit()
         guard getrlimit(Platform.openFilesResource, &limit) == 0 else { return .max }
 

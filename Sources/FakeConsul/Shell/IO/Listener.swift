@@ -10,8 +10,8 @@ package final class Listener: ReadinessHandler {
     /// Receives each connection, and takes ownership of its descriptor.
     private let onAccept: (_ accepted: Int32, _ client: SocketAddress) -> Void
     private var isClosed = false
-    /// A connection that fills the accept queue while the listener is unreachable; otherwise -1.
-    private var filler: Int32 = -1
+    /// Our own connections, which fill the accept queue while the listener is unreachable.
+    private var fillers: [Int32] = []
 
     /// The maximum number of connections to accept per loop iteration, so that a burst does not starve other work.
     private static let maxAcceptsPerIteration = 128
@@ -48,32 +48,37 @@ package final class Listener: ReadinessHandler {
                 return
             }
 
-            var address = SocketAddress()
             if isReachable {
-                closeFiller()
-                // The filler is the first in the queue.
-                if let first = try? Sockets.accept(descriptor, from: &address) {
-                    closeDescriptor(first)
-                }
-
+                emptyQueue()
                 _ = listen(descriptor, ListenAddress.backlog)
                 acceptAll()
-            } else if let own = SocketAddress(boundTo: descriptor) {
+            } else {
                 acceptAll()
-                // The system ignores all attempts while the accept queue is full, and a backlog of 0 holds one
-                // connection.
-                _ = listen(descriptor, 0)
-                filler = (try? Sockets.open(own.family, .stream)) ?? -1
-                _ = try? Sockets.connect(filler, to: own)
+                fillQueue()
             }
         }
     }
 
-    private func closeFiller() {
-        if filler >= 0 {
-            closeDescriptor(filler)
+    /// Makes the system ignore all connection attempts. A backlog of 1 holds two connections on Linux, and one on
+    /// macOS, where a backlog of 0 stands for the maximum.
+    private func fillQueue() {
+        guard let own = SocketAddress(boundTo: descriptor) else { return }
+
+        _ = listen(descriptor, 1)
+        fillers = (0..<2).compactMap { _ in try? Sockets.open(own.family, .stream) }
+        for filler in fillers {
+            _ = try? Sockets.connect(filler, to: own)
         }
-        filler = -1
+    }
+
+    private func emptyQueue() {
+        let ports: [UInt16?] = fillers.map { SocketAddress(boundTo: $0)?.port }
+        fillers.takeAll().forEach(closeDescriptor)
+        for _ in ports {
+            var client = SocketAddress()
+            guard let accepted = try? Sockets.accept(descriptor, from: &client) else { return }
+            ports.contains(client.port) ? closeDescriptor(accepted) : onAccept(accepted, client)
+        }
     }
 
     package func close() {
@@ -82,7 +87,7 @@ package final class Listener: ReadinessHandler {
         }
 
         isClosed = true
-        closeFiller()
+        fillers.takeAll().forEach(closeDescriptor)
         loop.unwatch(descriptor)
         closeBoundSocket(descriptor)
 
@@ -97,7 +102,7 @@ package final class Listener: ReadinessHandler {
 
     private func acceptAll() {
         for _ in 0..<Self.maxAcceptsPerIteration {
-            if isClosed || filler >= 0 {
+            if isClosed || !fillers.isEmpty {
                 return
             }
 
@@ -107,6 +112,10 @@ package final class Listener: ReadinessHandler {
                 onAccept(accepted, client)
             } catch {
                 if error.isExhaustion {
+                    ConfigurationLoader.printOnce(
+                        "cannot accept connections: \(error.message). Clients wait until others disconnect; "
+                            + "to allow more, raise the hard limit of `ulimit -n`"
+                    )
                     loop.schedule(after: Self.exhaustionDelay) { [weak self] in self?.acceptAll() }
                     return
                 }

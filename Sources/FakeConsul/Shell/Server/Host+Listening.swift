@@ -17,6 +17,7 @@ extension Host {
         httpPort: Int,
         addresses: (_ agent: Int, AgentConfiguration) -> AgentListeners.Addresses
     ) throws(IOError) {
+        ListenAddress.raiseOpenFileLimit()
         listeners.requiresLocalHost = plan.copy != nil && !settings.allowsRemote
         // A replay has no copy in its settings, and its agents ignore the recorded addresses.
         if settings.copy != nil, !settings.allowsRemote, let address = plan.agents[0].configuration.remoteAddress {

@@ -25,8 +25,10 @@ final class RunningProgram: ProgramHandle {
     private var isInOurGroup = false
     private var inheritsStreams = false
     private let tag: ProcessTag
+    /// Returns the IDs of all processes, or none without `/proc`. Tests replace it.
+    var listProcesses: () -> [pid_t] = { ProcessTag.allIDs }
 
-    var hasProcesses: Bool { !hasExited || !members.isEmpty }
+    var hasProcesses: Bool { !hasExited || hasMembers }
     var isFinished: Bool { !pipes.contains(where: \.isOpen) && !hasProcesses }
 
     var processID: String? { hasExited ? nil : child.map { String($0.id) } }
@@ -109,6 +111,12 @@ final class RunningProgram: ProgramHandle {
         onExit.take()?(status, output)
     }
 
+    private var hasMembers: Bool {
+        guard let child, !isInOurGroup, killpg(child.id, 0) == 0 else { return isInOurGroup && !members.isEmpty }
+        // Linux also finds a group that only has zombies. macOS doesn't, but has no list of processes.
+        return !members.isEmpty || listProcesses().isEmpty
+    }
+
     /// The running processes of the program. Only Linux lists them.
     private var members: [pid_t] {
         guard let child else { return [] }
@@ -117,7 +125,7 @@ final class RunningProgram: ProgramHandle {
         guard killpg(group, 0) == 0 else { return [] }
 
         // A zombie has no environment.
-        return ProcessTag.allIDs.filter { id in
+        return listProcesses().filter { id in
             getpgid(id) == group && (isInOurGroup ? tag.isInEnvironment(of: id) : Self.hasEnvironment(id))
         }
     }
@@ -135,7 +143,7 @@ final class RunningProgram: ProgramHandle {
         }
     }
 
-    var hasChildren: Bool { hasExited && !members.isEmpty }
+    var hasChildren: Bool { hasExited && hasMembers }
 
     func setFrozen(_ isFrozen: Bool) {
         send(isFrozen ? SIGSTOP : SIGCONT)

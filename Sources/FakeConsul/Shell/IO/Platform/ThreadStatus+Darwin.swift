@@ -10,6 +10,9 @@ final class ThreadStatus {
     let id: ID
 
     private static let task = task_self_trap()
+    /// The ports of the last list, whose rights we keep until we have the next one. A name only stays the same while
+    /// this process has a right to its port, and a Dispatch thread that has never run has none of its own.
+    private static let heldPorts: Locked<[ID]> = Locked([])
 
     init(_ id: ID) {
         self.id = id
@@ -22,9 +25,8 @@ final class ThreadStatus {
         var count: mach_msg_type_number_t = 0
         guard task_threads(task, &list, &count) == KERN_SUCCESS, let list else { return nil }
 
-        // A thread holds its own port, so the name stays valid while the thread lives.
         let ids = Array(UnsafeBufferPointer(start: list, count: Int(count)))
-        for id in ids {
+        for id in heldPorts({ exchange(&$0, with: ids) }) {
             mach_port_deallocate(task, id)
         }
         vm_deallocate(task, vm_address_t(UInt(bitPattern: list)), vm_size_t(ids.count * MemoryLayout<ID>.stride))
