@@ -140,7 +140,7 @@ class Journal:
         To pass an expectation of 0, a client must have sent a request at some time.
 
         Raises `InconclusiveError` if no request matches, if the journal has dropped some, or if a
-        closed port may have hidden requests from an upper limit. With `allow_inconclusive`, it
+        closed port may have hidden requests from a limit. With `allow_inconclusive`, it
         returns that reason.
 
         A client's timers miss the time that `clock.advance` skips, so a count is then inconclusive.
