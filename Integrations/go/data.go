@@ -30,10 +30,7 @@ func (c *Cluster) writeKey(method, key string, value []byte, datacenter []In) {
 		query.Set("dc", string(name))
 	}
 	target := url.URL{Path: "/leader/v1/kv/" + key, RawQuery: query.Encode()}
-	switch err := c.exchange(context.Background(), method, target.RequestURI(), value, nil); {
-	case hasStatus(err, http.StatusMovedPermanently):
-		c.t.Fatalf(`fakeconsul: the key %q must not begin with a slash, or have a segment that is "", "." or ".."`, key)
-	case err != nil:
+	if err := c.exchange(context.Background(), method, target.RequestURI(), value, nil); err != nil {
 		c.t.Fatalf("fakeconsul: %s of the key %q: %v", method, key, err)
 	}
 }

@@ -12,6 +12,7 @@ extension World {
         case .elect:
             return Settling(datacenters: cluster.datacenterNames)
         case .undo, .heal:
+            guard !cluster.joins.hasUpcomingJoin else { return Settling(awaitsJoins: true) }
             return hasInternalRequests || lastInternalRequest != internalRequestsBeforeOperation ? Settling() : nil
         case .inject(let injection):
             return settling(after: injection.fault)
@@ -43,6 +44,9 @@ extension World {
     /// Returns true if there is nothing left to wait for, or if another fault prevents that.
     func hasSettled(_ settling: Settling) -> Bool {
         if hasInternalRequests, cluster.nextStepOfRequests(upTo: cluster.now + .seconds(1)) != nil {
+            return false
+        }
+        if settling.awaitsJoins, cluster.joins.hasUpcomingJoin || cluster.membership.hasBriefRequests {
             return false
         }
         if settling.awaitsSync, cluster.hasUnsyncedServices {

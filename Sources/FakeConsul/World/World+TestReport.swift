@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// What the report of a failed test says about Consul, in every language.
+/// Consul's part of a failed test's report, for every language.
 extension World {
     private static let maxRequests = 10
     private static let maxEarlierErrors = 5

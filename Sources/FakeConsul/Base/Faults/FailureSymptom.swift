@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-/// What a client must have seen, or a test with a named failure is inconclusive.
+/// The effect that a named failure promises. A test is inconclusive unless a client has seen it.
 enum FailureSymptom: String, Sendable {
     /// A wire rule has changed, delayed or withheld a response. This applies to any failure that consists of rules.
     case changedResponse = "changed_response"

@@ -42,8 +42,8 @@ extension LocalAgent {
 
         watchCentralConfig(registration)
 
-        if registration.replacesExistingChecks {
-            for id in oldChecks where !checks.contains(where: { $0.id.hasSameBytes(as: id) }) {
+        for id in oldChecks where registration.replacesExistingChecks || id.hasPrefix(HealthCheck.simulatedPrefix) {
+            if !checks.contains(where: { $0.id.hasSameBytes(as: id) }) {
                 remove(check: id)
             }
         }

@@ -36,7 +36,7 @@ extension LocalAgent {
     }
 
     mutating func persist(_ registration: CheckRegistration, as check: HealthCheck) throws(ConsulError) {
-        guard registration.isPersistent else { return }
+        guard registration.isPersistent, !check.id.hasPrefix(HealthCheck.simulatedPrefix) else { return }
         try checkDiskSpace(.checks, id: check.id)
 
         var json = Self.writer

@@ -27,6 +27,8 @@ struct HealthCheck: PlainGoStruct, Sendable {
 
     /// The ID of the check that shows whether a node's agent is alive.
     static let serfHealthID = "serfHealth"
+    /// The start of the ID of the check that an instance without checks gets when a test sets its health.
+    static let simulatedPrefix: String = "simulated-health:"
 
     /// Compares the checks without their type, interval, timeout, exposed port, peer and indexes.
     func isSame(as other: HealthCheck) -> Bool {

@@ -3,7 +3,7 @@
 /// The tasks that change instances, locks and sessions.
 extension ControlTaskRun {
     /// A check with this TTL keeps its status without heartbeats.
-    private static let endlessTTL = "87600h"
+    private static let endlessTTL: Duration = .seconds(87_600 * 3_600)
     /// The flags without which Go's `api.Lock` rejects a key.
     private static let lockFlags: UInt64 = 0x2ddc_cbc0_58a5_0c18
     static let automaticHealth = "auto"
@@ -49,7 +49,7 @@ extension ControlTaskRun {
             if let simulated = world.cluster.instances.instance(withServiceID: instance.id, at: agent) {
                 try self.perform(.edit(.registration(false, instance: simulated.name)), in: world)
             }
-            self.finish(instance.document)
+            self.finish(instance, afterSyncOf: agent, in: world)
         }
     }
 
@@ -74,14 +74,40 @@ extension ControlTaskRun {
         guard world.cluster.links[MachineID(agent)] == .running else {
             throw Outage(message: "the agent of \(instance.id) is not running: undo the fault first")
         }
-        send(Self.agentWrites(setting: checks, of: instance, to: status, output), to: agent) { _, _ in
-            self.finish(instance.document)
+
+        // No heartbeat will ever decide the check of an instance that a test has registered.
+        let own: String = "service:" + instance.id
+        let isOwn: Bool = world.cluster.agents[agent].local.runners[own, .ttl]?.type.ttl == Self.endlessTTL
+        var writes: [Write] = Self.agentWrites(setting: checks, of: instance, to: status, output)
+        writes += status == Self.automaticHealth && isOwn ? [Self.update(own, to: HealthStatus.passing.name, "")] : []
+        send(writes, to: agent) { world, _ in self.finish(instance, afterSyncOf: agent, in: world) }
+    }
+
+    /// An agent accepts a change during an election, and only syncs it afterwards.
+    private func finish(_ instance: RegisteredInstance, afterSyncOf number: Int, in world: World) {
+        let datacenter: String = instance.datacenter
+        guard world.cluster.readyLeader(of: datacenter) == nil, !world.cluster.faults.isPartOfRun, clockRate != nil
+        else {
+            return finish(instance.document)
+        }
+
+        wait(atMost: Self.electionTimeout) { world in
+            let (cluster, agent): (Cluster, Agent) = (world.cluster, world.cluster.agents[number])
+            guard cluster.readyLeader(of: datacenter) != nil else { return !cluster.canElectLeader(of: datacenter) }
+
+            let state: LocalState = agent.local.state
+            let isSynced: Bool =
+                state.services.pairs.allSatisfy { $0.value.isInSync && !$0.value.isDeleted }
+                && state.checks.pairs.allSatisfy { $0.value.isInSync && !$0.value.isDeleted }
+            return isSynced || !cluster.reachesLeader(agent)
+        } then: { _ in
+            self.settle(Settling(), respondingWith: SimAPI.response { .json(instance.document) })
         }
     }
 
     /// The ID of the check that an instance without checks gets.
     private static func addedCheckID(of instance: RegisteredInstance) -> String {
-        "simulated-health:" + instance.id
+        HealthCheck.simulatedPrefix + instance.id
     }
 
     private static func agentWrites(
@@ -205,6 +231,7 @@ extension ControlTaskRun {
     }
 
     func askLeader(_ request: Request, in world: World) throws {
+        try Self.requireReachable(request.rawPath)
         let name = request.query["dc"].flatMap { $0.isEmpty ? nil : $0 }
         withLeader(of: try world.cluster.datacenter(named: name)) { world, leader in
             let limited = world.limitingBody(of: request, at: leader)

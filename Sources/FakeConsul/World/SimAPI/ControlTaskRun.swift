@@ -198,10 +198,21 @@ final class ControlTaskRun {
         }
     }
 
+    /// Throws for a path that Consul would redirect to another key or ID.
+    static func requireReachable(_ path: String) throws(FakeConsulError) {
+        guard GoPath.clean(Array(path.utf8)) != Array(path.utf8) else { return }
+        throw FakeConsulError(
+            #"Consul can't address \#(path): a key or an ID must not begin with a slash, or have a segment that is "", "." or "..""#
+        )
+    }
+
     /// Sends writes one after another, and continues with the body of the last response. An error ends the task.
     func send(_ writes: [Write], to agent: Int, then next: @escaping (World, _ body: [UInt8]) throws -> Void) {
         perform { world in
             guard let write = writes.first else { return try next(world, []) }
+
+            // All are checked first, so that no change is half done.
+            try writes.forEach { try Self.requireReachable($0.target.cut(at: "?")?.0 ?? $0.target) }
             guard let request = Request(method: "PUT", target: write.target, headers: [], body: write.body) else {
                 throw FakeConsulError("invalid request PUT \(write.target)")
             }

@@ -46,6 +46,24 @@ struct HostSettlingTests {
         }
     }
 
+    @Test func agent_hasJoined_whenItsCrashIsUndone() async throws {
+        try await withSimulation(.init(servers: 3, clients: 1, seed: 1, clock: .manual)) { _, call in
+            _ = try call("POST /sim/v1/faults", #"{"kind":"crash","selector":"c1"}"#)
+            _ = try call("DELETE /sim/v1/faults", "")
+            expectEqual(try call("PUT /sim/v1/agents/c1/v1/kv/a", "1"), .bool(true))
+        }
+    }
+
+    @Test func health_isInTheCatalog_whenItWasSetDuringAnElection() async throws {
+        try await withSimulation(.init(servers: 3, clients: 1, seed: 1, clock: .manual)) { _, call in
+            _ = try call("POST /sim/v1/services", #"{"name":"web"}"#)
+            _ = try call("POST /sim/v1/faults", #"{"kind":"crash","selector":"leader"}"#)
+            _ = try call("PUT /sim/v1/clock", #"{"mode":"running","rate":100}"#)
+            _ = try call("PUT /sim/v1/health/web", #"{"status":"critical"}"#)
+            expectEqual(try call("GET /sim/v1/leader/v1/health/service/web?passing", "").elements.count, 0)
+        }
+    }
+
     @Test func changesOfData_areCommitted_whenTheirFaultReturns() async throws {
         try await withSimulation(.init(servers: 3, clients: 1, seed: 1, clock: .manual)) { _, call in
             _ = try call("POST /sim/v1/locks", #"{"key":"leader"}"#)

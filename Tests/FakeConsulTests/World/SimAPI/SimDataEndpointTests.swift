@@ -103,6 +103,36 @@ struct SimDataEndpointTests {
         expectEqual(instances(in: world), ["web on c1: critical"])
     }
 
+    @Test(arguments: [false, true])
+    func health_ofAnInstanceWithoutChecks_endsWithARegistrationOrARestart(restarts: Bool) throws {
+        let world = try TestWorld(servers: 1, clients: 1)
+        try world.json("PUT", "/v1/agent/service/register", #"{"Name":"web"}"#, at: "c1")
+        try world.control("PUT", "/health/web", #"{"status":"critical"}"#)
+        if restarts {
+            try world.inject(.restart("c1"))
+        } else {
+            try world.json("PUT", "/v1/agent/service/register", #"{"Name":"web"}"#, at: "c1")
+        }
+
+        world.advance(by: .seconds(30))
+        expectEqual(instances(in: world), ["web on c1: passing"])
+    }
+
+    @Test func auto_makesATestsOwnInstancePassAgain() throws {
+        let world = try TestWorld(servers: 1, clients: 1)
+        try world.control("POST", "/services", #"{"name":"web"}"#)
+        try world.control("PUT", "/health/web", #"{"status":"critical"}"#)
+        try world.control("PUT", "/health/web", #"{"status":"auto"}"#)
+        expectEqual(instances(in: world), ["web on c1: passing"])
+    }
+
+    @Test func keyOrID_thatConsulWouldRedirect_isRejected_beforeAnyChange() throws {
+        let world = try TestWorld(servers: 1, clients: 1)
+        expect(world.controlError("POST", "/services", #"{"name":"web","id":"http://a"}"#), contains: "can't address")
+        expect(world.controlError("PUT", "/leader/v1/kv/a//b", "1"), contains: "can't address")
+        expectEqual(instances(in: world), [])
+    }
+
     @Test func mistakes_getTheirReasons() throws {
         let world = try TestWorld(servers: 1, clients: 2)
         for agent in ["c1", "c2"] {

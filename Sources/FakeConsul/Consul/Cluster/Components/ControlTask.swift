@@ -72,10 +72,12 @@ package struct LockSetup: Sendable {
     }
 }
 
-/// What a control operation waits for, besides the requests that it has sent to agents.
+/// The conditions that a control operation waits for, besides the requests that it has sent to agents.
 package struct Settling: Sendable {
     /// The datacenters that need a leader.
     var datacenters: [String] = []
     /// True if the agents must have synced their services.
     var awaitsSync = false
+    /// True if the agents that have just started must have joined.
+    var awaitsJoins: Bool = false
 }
