@@ -14,10 +14,23 @@ public enum TestSystem {
         return folders.contains { access("\($0)/\(name)", X_OK) == 0 }
     }
 
+    /// False on macOS, whose only loopback address is 127.0.0.1.
+    public static let hasSeveralLoopbackAddresses: Bool = {
+        var address = sockaddr_in()
+        address.sin_family = sa_family_t(AF_INET)
+        address.sin_addr.s_addr = inet_addr("127.0.0.2")
+        let descriptor = socket(AF_INET, streamSocket, 0)
+        defer { close(descriptor) }
+        return withUnsafeBytes(of: address) {
+            bind(descriptor, $0.bindMemory(to: sockaddr.self).baseAddress, socklen_t($0.count)) == 0
+        }
+    }()
+
     public static let hasOpenSSL = openSSLNames.contains { dlopen($0, RTLD_NOW | RTLD_LOCAL) != nil }
 
     #if os(Linux)
     public static let isLinux = true
+    private static let streamSocket = Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue)
     private static let openSSLNames = ["libssl.so.3", "libssl.so.1.1"]
 
     /// True if the kernel reports closed TCP sockets: see sock_diag(7).
@@ -33,6 +46,7 @@ public enum TestSystem {
     }()
     #else
     public static let isLinux = false
+    private static let streamSocket = SOCK_STREAM
     public static let reportsClosedSockets = false
     private static let openSSLNames = ["/opt/homebrew/opt/openssl@3", "/usr/local/opt/openssl@3", "/opt/local"].map {
         $0 + "/lib/libssl.3.dylib"

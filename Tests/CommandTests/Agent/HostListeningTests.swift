@@ -174,7 +174,7 @@ struct HostListeningTests {
         return client.readToEnd()
     }
 
-    @Test(.enabled(if: TestSystem.isLinux))
+    @Test(.enabled(if: TestSystem.hasSeveralLoopbackAddresses))
     func catalogAddress_followsItsOwnAgent() throws {
         let served = try RunningHost(["-sim-servers=3"])
         defer { served.stop() }
@@ -190,7 +190,7 @@ struct HostListeningTests {
         }
     }
 
-    @Test(.enabled(if: TestSystem.isLinux))
+    @Test(.enabled(if: TestSystem.hasSeveralLoopbackAddresses))
     func catalogAddress_opensOnDemand_unlessItIsTaken() throws {
         let served = try RunningHost(["-http-port=0", "-sim-clients=60"])
         defer { served.stop() }
@@ -200,6 +200,13 @@ struct HostListeningTests {
 
         expectEqual(served.onLoop { $0.listen(onDemand: [59, 60]).status.code }, 200)
         try expect(response(at: "127.0.0.61", of: served), contains: #""NodeName": "c60""#)
+    }
+
+    @Test func manySimulations_getTheirOwnAddressesForInstances() throws {
+        let plan = try WorldPlan(load(["-dev"]).configuration, seed: 1)
+        let reserved = (0..<20).map { _ in InstanceAddressRange.reserve(for: plan) }
+        defer { reserved.map(\.lock).filter { $0 >= 0 }.forEach { closeDescriptor($0) } }
+        expectEqual(Set(reserved.map { "\($0.0.block):\($0.0.port)" }).count, 20)
     }
 
     @Test func foreignHostHeader_isRejectedByEveryAgent_whenALocalOneIsRequired() throws {

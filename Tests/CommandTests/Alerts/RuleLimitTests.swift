@@ -21,13 +21,16 @@ struct RuleLimitTests {
         (0..<count).map(element).joined(separator: ", ")
     }
 
-    @Test(arguments: [
-        ("(", 70, "nested too deeply; the limit is 64 levels"),
-        ("-", 70, "nested too deeply; the limit is 64 levels"),
-        ("x + ", 1_001, "too many operators; the limit is 1000"),
-        ("(", 70_000, "longer than 64 KiB"),
-        ("max_over_time(x[1h:1ms]) + ", 1, "too many steps; the limit is 1000000"),
-    ])
+    @Test(
+        .largeStack,
+        arguments: [
+            ("(", 70, "nested too deeply; the limit is 64 levels"),
+            ("-", 70, "nested too deeply; the limit is 64 levels"),
+            ("x + ", 1_001, "too many operators; the limit is 1000"),
+            ("(", 70_000, "longer than 64 KiB"),
+            ("max_over_time(x[1h:1ms]) + ", 1, "too many steps; the limit is 1000000"),
+        ]
+    )
     func largeExpression_isRejected(part: String, count: Int, message: String) {
         let expression = String(repeating: part, count: count) + "x"
         expect(error(group("{alert: A, expr: '\(expression)'}")), contains: message)

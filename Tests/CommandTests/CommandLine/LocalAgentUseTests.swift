@@ -64,7 +64,7 @@ struct LocalAgentUseTests {
         try await expect(agent("-data-dir d -sim-servers 3"), contains: "d also has the data of a single agent")
     }
 
-    @Test(.enabled(if: TestSystem.isLinux, "instances need their own addresses"))
+    @Test(.enabled(if: TestSystem.hasSeveralLoopbackAddresses, "instances need their own addresses"))
     func restart_keepsChangedSeedData_andRemovesScaledInstances() async throws {
         folder.write(Array(#"[{"key": "color", "value": "Ymx1ZQ=="}]"#.utf8), to: "kv.json")
         let flags = "-data-dir d -sim-servers 1 -sim-instances web=2 -sim-seed-data kv.json -sim-paused -log-level err"
@@ -245,7 +245,7 @@ struct LocalAgentUseTests {
         try await expect(agent("-dev -sim-acl deny -log-level err", script), contains: text)
     }
 
-    @Test(.enabled(if: TestSystem.isLinux, "needs several loopback addresses"))
+    @Test(.enabled(if: TestSystem.hasSeveralLoopbackAddresses, "needs several loopback addresses"))
     func simulation_takesNoFixedPort_andWarnsOfATakenCatalogAddress() async throws {
         let probe =
             "for port in 8301 8302 8503; do (: < /dev/tcp/127.0.9.9/$port) 2> /dev/null || echo -n closed,; done"

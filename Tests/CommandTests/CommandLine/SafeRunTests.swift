@@ -174,7 +174,7 @@ struct RealTimeSafetyTests {
             ("scenario run s.hcl -real-time", nil), ("scenario run leader-loss", "touch started"),
             ("exam -real-time", "touch started"),
         ] as [(tool: String, script: String?)],
-        TestSystem.isLinux ? ["127.0.0.1", "127.0.0.2", "0.0.0.0"] : ["127.0.0.1", "0.0.0.0"]
+        TestSystem.hasSeveralLoopbackAddresses ? ["127.0.0.1", "127.0.0.2", "0.0.0.0"] : ["127.0.0.1", "0.0.0.0"]
     )
     func takenPort_keepsTheProgramsFromStarting(call: (tool: String, script: String?), ip: String) async throws {
         folder.write(Array(#"step { run = "touch started" }"#.utf8), to: "s.hcl")

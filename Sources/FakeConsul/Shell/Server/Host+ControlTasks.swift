@@ -13,7 +13,7 @@ extension Host: ControlDriver {
         }
     }
 
-    var canAdvanceClock: Bool { loop.simulation == nil && replication?.usesReplicatedLog != true }
+    var canAdvanceClock: Bool { loop.scheduler { $0 == nil } && replication?.usesReplicatedLog != true }
 
     func advanceClock(
         by duration: Duration,

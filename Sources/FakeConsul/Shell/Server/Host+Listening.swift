@@ -311,7 +311,9 @@ extension InstanceAddressRange {
         let shared = outward ?? .loopbackV4
         addresses.block = UInt64(shared.v4 ?? 0)
 
-        for port in stride(from: 16_000, to: 48_000, by: portCount) {
+        // Eight simulations get a whole range each. Further ones start inside these ranges, whose owners fill them from
+        // the bottom, and rarely need more than a few ports.
+        for port in [portCount, 500, 50].lazy.flatMap({ stride(from: 16_000, to: 48_000, by: $0) }) {
             addresses.port = port + 1
             if let lock = try? ListenAddress.tcp(ip: shared.description, port: UInt16(port)).open() {
                 return (addresses, lock)

@@ -83,7 +83,7 @@ struct SnapshotEndpointTests {
         expect(world.isWaiting(waiting))
     }
 
-    @Test func deepestDocument_roundTrips() throws {
+    @Test(.largeStack) func deepestDocument_roundTrips() throws {
         let nested = String(repeating: "[", count: 498) + String(repeating: "]", count: 498)
         let entry = #"{"Kind":"proxy-defaults","Name":"global","Config":{"a":\#(nested)}}"#
         world.write("/v1/config", entry)

@@ -80,7 +80,7 @@ struct HCLParserTests {
         #expect(throws: FormatError("1:2: illegal char: \u{fffd}")) { try HCLParser.parse([0x7b, 0xff]) }
     }
 
-    @Test func depth_isLimited() throws {
+    @Test(.largeStack) func depth_isLimited() throws {
         func nested(_ depth: Int, _ open: String, _ close: String) -> [UInt8] {
             Array(("x = " + String(repeating: open, count: depth) + String(repeating: close, count: depth)).utf8)
         }
@@ -97,7 +97,7 @@ struct HCLParserTests {
         }
     }
 
-    @Test(arguments: [("a ", 1_000, "{}", 1), ("a ", 100, "{", 2), (#"{"a" "#, 100, ":", 2)])
+    @Test(.largeStack, arguments: [("a ", 1_000, "{}", 1), ("a ", 100, "{", 2), (#"{"a" "#, 100, ":", 2)])
     func labels_countAsLevels(start: String, labels: Int, end: String, blocks: Int) {
         let block = start + String(repeating: #""x" "#, count: labels) + end
         let text = String(repeating: block, count: blocks) + "1"

@@ -61,7 +61,7 @@ struct MessagePackTests {
         try expectEqual(reader.value(), .double(1.5))
     }
 
-    @Test func wrongLengths_areRejected() {
+    @Test(.largeStack) func wrongLengths_areRejected() {
         let deep = [UInt8](repeating: 0x91, count: 10_000)
         let broken: [[UInt8]] = [
             [],
