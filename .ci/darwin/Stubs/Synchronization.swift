@@ -12,8 +12,13 @@ public struct Atomic<Value>: ~Copyable {}
 
 extension Atomic where Value == UInt {
     public func exchange(_ desired: consuming Value, ordering: AtomicUpdateOrdering) -> Value {}
+    public func load(ordering: AtomicLoadOrdering) -> Value {}
 }
 
 public struct AtomicUpdateOrdering {
+    public static var acquiring: Self {}
+}
+
+public struct AtomicLoadOrdering {
     public static var acquiring: Self {}
 }
