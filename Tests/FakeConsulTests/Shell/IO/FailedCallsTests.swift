@@ -7,7 +7,13 @@ import Testing
 @testable import FakeConsul
 @testable import FakeConsulHarness
 
-@Suite(.live, .enabled(if: TestSystem.reportsClosedSockets, "needs Linux with sock_diag"))
+@Suite(
+    .live,
+    .enabled(
+        if: TestSystem.reportsClosedSockets && TestSystem.hasSeveralLoopbackAddresses,
+        "needs Linux with sock_diag"
+    )
+)
 struct FailedCallsTests {
     /// An address that no other test uses.
     private static let ip = "127.65.3.7"

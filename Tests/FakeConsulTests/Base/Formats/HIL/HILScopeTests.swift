@@ -79,7 +79,7 @@ struct HILScopeTests {
         expectEqual(outcome(template), "! " + message)
     }
 
-    @Test func parse_rejectsWhatIsTooLarge() {
+    @Test(.largeStack) func parse_rejectsWhatIsTooLarge() {
         for text in [
             "${" + String(repeating: "(", count: 10_000),
             "${" + String(repeating: "-", count: 10_000) + "1}",
