@@ -121,6 +121,16 @@ async def test_awaited_waits_let_other_tasks_run(consul_cluster):
 
 
 @pytest.mark.asyncio
+@pytest.mark.fake_consul(paused=True, allow_inconclusive=True)
+async def test_the_end_of_a_crash_does_not_block_the_loop(consul_cluster):
+    for _ in range(10):
+        with consul_cluster.faults.crash("leader"):
+            await consul_cluster.clock.advance_async("20s")
+        await consul_cluster.clock.advance_async("20s")
+    assert await consul_cluster.wait_for_leader_async() in {"s1", "s2", "s3"}
+
+
+@pytest.mark.asyncio
 async def test_a_fault_that_no_task_could_see_is_inconclusive(consul_agent):
     task = asyncio.create_task(never())
     with pytest.raises(InconclusiveError, match="no other asyncio task ran"):

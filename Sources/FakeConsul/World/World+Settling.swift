@@ -12,8 +12,10 @@ extension World {
         case .elect:
             return Settling(datacenters: cluster.datacenterNames)
         case .undo, .heal:
-            guard !cluster.joins.hasUpcomingJoin else { return Settling(awaitsJoins: true) }
-            return hasInternalRequests || lastInternalRequest != internalRequestsBeforeOperation ? Settling() : nil
+            if hasInternalRequests || lastInternalRequest != internalRequestsBeforeOperation {
+                return Settling()
+            }
+            return cluster.joins.hasUpcomingJoin ? Settling(awaitsJoins: true) : nil
         case .inject(let injection):
             return settling(after: injection.fault)
         default:

@@ -6,8 +6,19 @@ extension ControlTaskRun {
     private static let maxRecoveryTime = Duration.seconds(600)
     /// An agent that has just found a server delays its sync by up to three seconds.
     private static let syncTimeout = Duration.seconds(5)
+    /// Enough for a join, and less than the time for which Python's fixtures may block an event loop.
+    private static let joinTimeout: Duration = .milliseconds(400)
 
     func settle(_ settling: Settling, respondingWith response: Response) {
+        if settling.awaitsJoins {
+            // Nothing was written, so no follower needs to catch up.
+            return wait(atMost: Self.joinTimeout) {
+                $0.hasSettled(settling)
+            } then: { _ in
+                self.finish(response)
+            }
+        }
+
         wait(atMost: settling.awaitsSync ? Self.syncTimeout : Self.electionTimeout) {
             $0.hasSettled(settling)
         } then: { world in
