@@ -12,6 +12,7 @@ public struct Data: RandomAccessCollection, RangeReplaceableCollection, Hashable
     public init(contentsOf url: URL) throws {}
     public func range(of data: Data) -> Range<Int>? {}
     public init?(base64Encoded text: String) {}
+    public func base64EncodedString() -> String {}
     public var startIndex: Int {}
     public var endIndex: Int {}
     public subscript(index: Int) -> UInt8 {}
@@ -23,6 +24,7 @@ public struct Date: Comparable, Hashable, Sendable {
     public init() {}
     public var timeIntervalSinceNow: Double {}
     public var timeIntervalSince1970: Double {}
+    public func timeIntervalSince(_ date: Date) -> Double {}
     public static func < (lhs: Date, rhs: Date) -> Bool {}
     public static func + (lhs: Date, rhs: Double) -> Date {}
     public static func - (lhs: Date, rhs: Double) -> Date {}
@@ -77,6 +79,7 @@ public class HTTPURLResponse: URLResponse, @unchecked Sendable {
 public class URLSession: NSObject, @unchecked Sendable {
     public class var shared: URLSession {}
     public func data(for request: URLRequest) async throws -> (Data, URLResponse) {}
+    public func data(from url: URL) async throws -> (Data, URLResponse) {}
 }
 
 public class NSNumber: NSObject {
@@ -133,12 +136,22 @@ extension String {
 }
 
 extension StringProtocol {
+    public func trimmingCharacters(in set: CharacterSet) -> String {}
     public func components(separatedBy separator: some StringProtocol) -> [String] {}
     public func contains(_ other: some StringProtocol) -> Bool {}
     public func range(of text: some StringProtocol, range: Range<Index>? = nil) -> Range<Index>? {}
     public func replacingOccurrences(of target: some StringProtocol, with text: some StringProtocol) -> String {}
     public func write(to url: URL, atomically: Bool, encoding: String.Encoding) throws {}
     public func write(toFile path: some StringProtocol, atomically: Bool, encoding: String.Encoding) throws {}
+}
+
+public struct CharacterSet: ExpressibleByArrayLiteral, Sendable {
+    public init(arrayLiteral elements: Unicode.Scalar...) {}
+}
+
+public class NSCondition: NSObject, @unchecked Sendable {
+    public func withLock<Value>(_ body: () throws -> Value) rethrows -> Value {}
+    @available(*, noasync) public func wait(until limit: Date) -> Bool {}
 }
 
 public struct NSRange: Sendable {
@@ -185,6 +198,7 @@ public class FileManager: NSObject {
     public func isExecutableFile(atPath path: String) -> Bool {}
     public func removeItem(at url: URL) throws {}
     public func removeItem(atPath path: String) throws {}
+    public func copyItem(atPath source: String, toPath destination: String) throws {}
     public func subpaths(atPath path: String) -> [String]? {}
 }
 

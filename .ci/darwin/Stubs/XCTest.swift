@@ -35,3 +35,14 @@ public class XCTestObservationCenter: NSObject {
 public func XCTAssertFalse(_ condition: @autoclosure () throws -> Bool) {}
 public func XCTAssertEqual<Value: Equatable>(_ a: @autoclosure () throws -> Value, _ b: @autoclosure () throws -> Value)
 {}
+public func XCTAssertEqual<Value: FloatingPoint>(
+    _ a: @autoclosure () throws -> Value,
+    _ b: @autoclosure () throws -> Value,
+    accuracy: Value
+) {}
+public func XCTAssertTrue(_ condition: @autoclosure () throws -> Bool, _ message: @autoclosure () -> String = "") {}
+public func XCTAssertThrowsError<Value>(
+    _ expression: @autoclosure () throws -> Value,
+    _ errorHandler: (any Error) -> Void = { _ in }
+) {}
+public func XCTSkipUnless(_ condition: @autoclosure () throws -> Bool) throws {}
