@@ -150,7 +150,7 @@ final class EmbeddedWorld: WorldDriver {
                 }
                 return
             case .task(.settle(_, let response)):
-                // Whoever drives this world decides when its time passes.
+                // The caller controls this world's clock.
                 return perform(.respond(pending.id, response))
             case .task(let task):
                 return ControlTaskRun(task, on: self) { [weak self] in self?.perform(.respond(pending.id, $0)) }.start()

@@ -57,7 +57,7 @@ extension World {
         for agent in cluster.agents {
             for entry in agent.log.entries(from: 0) where entry.time >= start {
                 if entry.level >= .warn {
-                    // Of a line that repeats, the last occurrence is enough.
+                    // Keep only the last occurrence of a repeated line.
                     warnings.removeAll { $0.agent == agent.name && $0.entry.line == entry.line }
                     warnings.append((entry, agent.name))
                 } else if entry.level >= .info, used.contains(agent.number) {

@@ -6,7 +6,7 @@ enum FailureSymptom: String, Sendable {
     case changedResponse = "changed_response"
     /// A request has failed or was delayed.
     case error
-    /// The same, or a response has said that there is no leader.
+    /// A request has failed or was delayed, or its response reported no leader.
     case noLeader = "no_leader"
     case oldData = "old_data"
     case lowerIndex = "lower_index"

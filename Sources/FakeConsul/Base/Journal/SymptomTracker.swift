@@ -2,8 +2,8 @@
 
 /// Finds out whether any client has seen the symptom that a named failure promises.
 ///
-/// That is more than being affected by one of its faults: a watch that gets an ordinary update while there is no leader
-/// has not seen an error.
+/// A client can be affected by a fault without seeing its symptom. For example, a watch that gets an ordinary update
+/// during an election has seen no error.
 final class SymptomTracker {
     private struct Awaited {
         let id: FaultID
@@ -115,7 +115,7 @@ final class SymptomTracker {
 }
 
 extension JournalRecord {
-    /// True if an agent may have served the request from a stream. Such a response never says that there is a leader.
+    /// True if an agent may have served the request from a stream. Streamed responses never report a leader.
     fileprivate var mayBeStreamed: Bool {
         path.hasPrefix("/v1/health/") && (requestIndex > 0 || QueryParameters.parse(query).has("cached"))
     }

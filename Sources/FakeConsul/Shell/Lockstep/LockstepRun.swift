@@ -19,7 +19,7 @@ final class LockstepRun {
     private var events: [JSONValue] = []
     /// True from a read of the cluster's state until its next change.
     private var isWatched = false
-    /// The control API's responses that the client has yet to fetch, by their tickets.
+    /// The control API's responses that the client hasn't fetched yet, keyed by ticket.
     private var controlResponses: [Int: Response] = [:]
     private var ticketCount = 0
     private let rulesOption: String

@@ -202,7 +202,7 @@ private enum Hook {
     typealias Enqueue = @convention(c) (UnsafeRawPointer) -> Void
     typealias Function = @convention(c) (UnsafeRawPointer, Enqueue) -> Void
 
-    /// As the value of a `Locked`, a bare closure would be wrapped in two more thunks at each access.
+    /// Wraps the closure, because each access to a bare closure in a `Locked` would add two thunks.
     struct Observer {
         let call: @Sendable (JobHeader) -> Void
     }

@@ -61,7 +61,7 @@ extension Cluster {
         }
     }
 
-    /// True if a server has yet to apply an entry that its leader has applied.
+    /// True if a server hasn't applied an entry that its leader has applied.
     var hasLaggingFollower: Bool {
         serverAgents.contains { agent in
             let leader = runningLeader(of: agent.identity.datacenter)
@@ -87,7 +87,7 @@ extension Cluster {
     private func reachesQuorum(_ agent: Agent, where reaches: (Agent) -> Bool) -> Bool {
         let all = servers(of: agent.identity.datacenter)
         let known = all.filter { agent.server?.raft.membership.latest.hasVote(ServerID($0.identity.nodeID)) == true }
-        // A server without data has yet to bootstrap.
+        // A server without data hasn't bootstrapped yet.
         let voters = known.isEmpty ? all : known
         let reached = voters.count { $0 === agent || reaches($0) }
         return 2 * reached > voters.count
